@@ -258,6 +258,7 @@ internal static class AnyView
     private static JobSpec AnyJob(Random random) => Pick<JobSpec>(
         random,
         new JobSpec.Promote(default, Given.Now),
+        new JobSpec.ReceiveRest(new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432")),
         new JobSpec.PrePromote(["ask"], default, new(random.Next(3) == 0 ? 99 : 98)),
         new JobSpec.Stop("shutdown"),
         new JobSpec.StartReplica(null, default, "restarting after failure"),

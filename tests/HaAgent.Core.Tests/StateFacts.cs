@@ -65,6 +65,7 @@ internal sealed class StateFacts
     public DcsVersion WarmedUpFor { set => Set(nameof(NodeState.UpkeepDone), nameof(UpkeepState.WarmedUpFor), value); }
     public AnnouncedRole? AnnouncedRole { set => Set(nameof(NodeState.UpkeepDone), nameof(UpkeepState.AnnouncedRole), value); }
     public ScheduledRestart? ScheduledRestart { set => Set(nameof(NodeState.ScheduledRestart), value); }
+    public Upstream? FormerRemote { set => Set(nameof(NodeState.FormerRemote), value); }
     public bool WasPaused { set => Set(nameof(NodeState.WasPaused), value); }
     public CheckpointState PromoteCheckpoint { set => Set(nameof(NodeState.UpkeepDone), nameof(UpkeepState.Checkpoint), value); }
     public WalMovement? Wal { set => Set(nameof(NodeState.Wal), value); }

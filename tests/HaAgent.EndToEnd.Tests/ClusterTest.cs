@@ -8,9 +8,10 @@ public abstract class ClusterTest : IAsyncLifetime
     protected static readonly TimeSpan Soon = TimeSpan.FromSeconds(15);
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private TestCluster? _cluster;
+    private readonly List<TestCluster> _clusters = [];
 
-    protected TestCluster Cluster => _cluster ?? throw new InvalidOperationException("The test has not started its cluster.");
+    /// <summary>The first one.</summary>
+    protected TestCluster Cluster => _clusters.FirstOrDefault() ?? throw new InvalidOperationException("The test has not started its cluster.");
 
     /// <summary>A client pace at which an interruption is seen to a few milliseconds, and the machine is not kept busy.</summary>
     protected static TimeSpan Pace { get; } = TimeSpan.FromMilliseconds(2);
@@ -20,26 +21,30 @@ public abstract class ClusterTest : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
-        if (_cluster is not null)
+        foreach (var cluster in Enumerable.Reverse(_clusters)) // a later one may use the store of the first
         {
             if (TestContext.Current.TestState?.Result == TestResult.Failed)
             {
-                Measured.KeepLogs(_cluster);
+                Measured.KeepLogs(cluster);
             }
 
-            await _cluster.DisposeAsync();
+            await cluster.DisposeAsync();
         }
     }
 
     /// <summary>Starts a whole cluster and returns its leader.</summary>
     protected async Task<AgentProcess> StartAsync(ClusterOptions options)
     {
-        _cluster = await TestCluster.StartAsync(options);
-        return await _cluster.WaitForLeaderAsync(Soon);
+        _clusters.Add(await TestCluster.StartAsync(options));
+        return await _clusters[^1].WaitForLeaderAsync(Soon);
     }
 
     /// <summary>Starts etcd and writes the nodes' files, but starts no agent.</summary>
-    protected async Task PrepareAsync(ClusterOptions options) => _cluster = await TestCluster.PrepareAsync(options);
+    protected async Task<TestCluster> PrepareAsync(ClusterOptions options)
+    {
+        _clusters.Add(await TestCluster.PrepareAsync(options));
+        return _clusters[^1];
+    }
 
     /// <summary>The invariant behind all others: at no time did two servers accept writes.</summary>
     protected async Task AssertOneWriterAtMostAsync() => Assert.Empty(await Cluster.SecondWriterAsync());

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
@@ -17,7 +18,7 @@ public class Standby_clusters : ClusterTest
     {
         var leader = await StartAsync(new ClusterOptions { Scope = "east", Nodes = 2, Names = ["a", "b"] });
         var east = Cluster;
-        await using var west = await FollowerAsync(leader);
+        var west = await FollowerAsync(leader);
         var clients = east.Nodes.Concat(west.Nodes).Select(node => node.ConnectionString).ToArray();
         await using var writer = WriterClient.Start(clients, Pace);
         await writer.NextAcknowledgementAsync(Soon);
@@ -40,7 +41,9 @@ public class Standby_clusters : ClusterTest
         // Another data centre is to take the writes, and then this one again.
         await HandOverAsync(east, west, second);
         await writer.NextAcknowledgementAsync(Soon);
-        await HandOverAsync(west, east, await StandbyLeaderAsync(east));
+        var third = await StandbyLeaderAsync(east);
+        await LoseStreamAsync(third);
+        await HandOverAsync(west, east, third);
         await writer.NextAcknowledgementAsync(Soon);
 
         Measured.Note("two clusters changed places twice: longest interruption", writer.LongestInterruption().Length, "no goal");
@@ -54,7 +57,7 @@ public class Standby_clusters : ClusterTest
     public async Task Are_rewound_when_the_other_one_has_gone_on_without_them()
     {
         var leader = await StartAsync(new ClusterOptions { Scope = "east", Nodes = 2, Names = ["a", "b"], Witness = false });
-        await using var west = await FollowerAsync(leader);
+        var west = await FollowerAsync(leader);
         await SucceedsAsync(west, "promote-cluster", "west");
         var primary = await west.WaitForLeaderAsync(Soon);
         await leader.QueryAsync("CREATE TABLE lost AS SELECT generate_series(1, 1000)");
@@ -74,7 +77,7 @@ public class Standby_clusters : ClusterTest
     /// <summary>A standby cluster of two that was created as one.</summary>
     private async Task<TestCluster> FollowerAsync(AgentProcess remote)
     {
-        var west = await TestCluster.PrepareAsync(new ClusterOptions
+        var west = await PrepareAsync(new ClusterOptions
         {
             Scope = "west",
             Nodes = 2,
@@ -82,26 +85,17 @@ public class Standby_clusters : ClusterTest
             Store = Cluster.Store,
             MoreDcs = new() { ["standby_cluster"] = new JsonObject { ["host"] = remote.Configuration.Address, ["port"] = remote.Configuration.PostgresPort } },
         });
-        try
+        foreach (var node in west.Nodes)
         {
-            foreach (var node in west.Nodes)
-            {
-                node.Start();
-            }
+            node.Start();
+        }
 
-            var leader = await StandbyLeaderAsync(west);
-            var other = west.Nodes.Single(node => node != leader);
-            await Eventually.HoldsAsync($"{other.Name} streams from the standby leader", Copies, async () =>
-                await other.Rest.CheckAsync("/replica?replication_state=streaming") == 200
-                && await leader.QueryAsync("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "1");
-            return west;
-        }
-        catch (TimeoutException e)
-        {
-            var report = west.Report();
-            await west.DisposeAsync();
-            throw new TimeoutException($"{e.Message}\n{report}", e);
-        }
+        var leader = await StandbyLeaderAsync(west);
+        var other = west.Nodes.Single(node => node != leader);
+        await Eventually.HoldsAsync($"{other.Name} streams from the standby leader", Copies, async () =>
+            await other.Rest.CheckAsync("/replica?replication_state=streaming") == 200
+            && await leader.QueryAsync("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "1");
+        return west;
     }
 
     /// <summary>As an operator moves the writes to another data centre: first the old one ends, then the new one begins.</summary>
@@ -114,6 +108,21 @@ public class Standby_clusters : ClusterTest
         var follower = await StandbyLeaderAsync(from);
         await Eventually.HoldsAsync($"{follower.Name} streams from the other cluster", Patience, async () =>
             await follower.QueryAsync("SELECT status FROM pg_stat_wal_receiver") == "streaming");
+    }
+
+    /// <summary>
+    /// PostgreSQL connects again at once, and after a second loss only when <c>wal_retrieve_retry_interval</c> is over, 5 s: the remote primary stops before, and
+    /// keeps its last records to itself.
+    /// </summary>
+    private static async Task LoseStreamAsync(AgentProcess node)
+    {
+        var lost = "";
+        for (var times = 0; times < 2; times++)
+        {
+            lost = await Eventually.YieldsAsync($"{node.Name} streams again", Soon, async () =>
+                await node.QueryAsync("SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'") is { Length: > 0 } pid && pid != lost ? pid : null);
+            LinuxProcesses.Send(int.Parse(lost, CultureInfo.InvariantCulture), Signal.Terminate);
+        }
     }
 
     private static Task<AgentProcess> StandbyLeaderAsync(TestCluster cluster) => Eventually.YieldsAsync(

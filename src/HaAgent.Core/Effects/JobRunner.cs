@@ -106,6 +106,8 @@ internal sealed class JobRunner(
             case JobSpec.PrePromote ask:
                 Phase("pre_promote");
                 return JobSteps.Result(await scripts.RunAsync("pre_promote", ask.Command, ask.Limit, cancelled));
+            case JobSpec.ReceiveRest receive:
+                return await new LastRecords(postgres, clock).ReceiveAsync(receive.Remote, cancelled);
             case JobSpec.Promote promote:
                 return !Arm(spec) ? Unguarded : await _steps.PromoteAsync(promote, Phase, cancelled);
             case JobSpec.StopForHandOver stop:

@@ -21,6 +21,7 @@ public sealed partial record NodeState
         (JobSpec.PrePromote, JobResult.Done) => this with { Promotion = Promotion.Came(PromotionStep.Agreed) },
         (JobSpec.PrePromote, JobResult.Cancelled) => this with { Promotion = Promotion.Came(PromotionStep.CalledOff) },
         (JobSpec.PrePromote, _) => this with { Promotion = Promotion.Came(PromotionStep.Refused) },
+        (JobSpec.ReceiveRest, _) => this with { FormerRemote = null },
         (JobSpec.Promote, JobResult.Done) => this,
         (JobSpec.Promote, _) => this with
         {

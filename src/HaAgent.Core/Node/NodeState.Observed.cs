@@ -136,14 +136,19 @@ public sealed partial record NodeState
     /// <summary>The cluster follows another one than before, or none any more: what was found out about its history says nothing of that.</summary>
     private NodeState AfterRemote(NodeView v)
     {
-        var address = v.Settings.Standby?.Address;
-        if (address == RemoteAddress)
+        var remote = v.Remote();
+        if (remote?.ConnUrl == Remote?.ConnUrl)
         {
-            return this;
+            return FormerRemote is not null && (v.LeaderIsAnother() || v.IsPrimary()) ? this with { FormerRemote = null } : this;
         }
 
-        var isDoubtful = v.Directory() is not null && (address is not null || Lineage.State is RewindState.Needed or RewindState.Failed);
-        return this with { RemoteAddress = address, Lineage = isDoubtful ? Lineage.InDoubt() : Lineage };
+        var isDoubtful = v.Directory() is not null && (remote is not null || Lineage.State is RewindState.Needed or RewindState.Failed);
+        return this with
+        {
+            Remote = remote,
+            FormerRemote = remote is null && Remote is { HasAddress: true } && v.IsReplica() ? Remote : null,
+            Lineage = isDoubtful ? Lineage.InDoubt() : Lineage,
+        };
     }
 
     private NodeState AfterPause(NodeView v)

@@ -46,8 +46,13 @@ public sealed partial record NodeState
 
     public bool WasPaused { get; private init; }
 
-    /// <summary>The address of the remote primary, when this is a standby cluster; null: it is none.</summary>
-    public string? RemoteAddress { get; private init; }
+    /// <summary>The remote primary, when this is a standby cluster; null: it is none.</summary>
+    public Upstream? Remote { get; private init; }
+
+    /// <summary>
+    /// Whom this cluster has followed until now. It may have stopped a moment ago, with commits that have not come here. Null: there is nothing to ask it for.
+    /// </summary>
+    public Upstream? FormerRemote { get; private init; }
 
     /// <summary>SIGTERM or SIGINT was received, or the agent gives up.</summary>
     public bool ShutdownRequested { get; private init; }

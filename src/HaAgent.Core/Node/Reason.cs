@@ -153,6 +153,7 @@ public enum ReasonId
     DivergedAndLeft,
     AwaitingHandOver,
     TimelineReserved,
+    RemoteMayHaveMore,
     PromoteWonTheLease,
     PromoteStillRunning,
     PromoteFailed,

@@ -43,6 +43,11 @@ internal static class Promotion
 
         Rule.Automatic("R15", v => HoldsKey(v) && WhyNotLead.Barred(v) is { } why ? new ReleaseLease(default, v.Settings.Ttl, why) : null),
 
+        // Each of those commits was acknowledged to a client, and nobody will bring them once this server is a primary.
+        new("R18", v => HoldsKey(v) && MayPromote(v) && v.State.FormerRemote is { } remote
+            ? new StartJob(new JobSpec.ReceiveRest(remote), new(ReasonId.RemoteMayHaveMore, new() { Node = remote.Name }))
+            : null),
+
         // Only the holder of the key promotes, and not past the instant at which it would have to stop again (S3). The number is reserved before,
         // so that a leader that dies at once has not taken it in secret.
         new("R20", v => HoldsKey(v) && MayPromote(v)

@@ -40,7 +40,7 @@ internal static class RunningJob
             new(ReasonId.BootstrappedByAnother, new() { Node = v.LeaderName(), Text = cluster.Initialize }),
 
         // Who might lead has no time for a leader that is gone.
-        JobSpec.Compare when v.Unlocked() => new(ReasonId.ComparisonPointless, new() { Text = job.Label }),
+        JobSpec.Compare or JobSpec.ReceiveRest when v.Unlocked() => new(ReasonId.ComparisonPointless, new() { Text = job.Label }),
         _ => null,
     };
 

@@ -212,6 +212,9 @@ public sealed record DivergenceFacts
     public string Unknown { get; init; } = "";
     public string LeaderSystemIdentifier { get; init; } = "";
     public bool LeaderInRecovery { get; init; }
+
+    /// <summary>How far the other server has received or replayed WAL; unknown unless it is in recovery.</summary>
+    public Lsn StandbyHas { get; init; }
     public Timeline LeaderTimeline { get; init; }
     public ImmutableArray<HistoryLine> LeaderHistory { get; init; } = [];
     public WalPosition Local { get; init; }

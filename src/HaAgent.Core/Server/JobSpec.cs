@@ -22,7 +22,7 @@ public abstract record JobSpec
     /// <summary>
     /// It can be made again. What becomes writable is left to finish, and so is a rewind: half of either is worse than none.
     /// </summary>
-    public bool MayBeCut => this is BaseBackup or Compare or StartReplica or Bootstrap or PrePromote or CopySlots;
+    public bool MayBeCut => this is BaseBackup or Compare or StartReplica or Bootstrap or PrePromote or CopySlots or ReceiveRest;
 
     /// <summary>It makes a server that accepts writes. In a standby cluster the runner of jobs refuses it, whatever was decided.</summary>
     public bool MakesWritable => this is Bootstrap or StartPrimary or Promote;
@@ -67,6 +67,12 @@ public abstract record JobSpec
     public sealed record PrePromote(ImmutableArray<string> Command, TimeSpan Limit, DcsVersion Request) : JobSpec
     {
         public override string Label => "promote"; // part of it, for who waits for it
+    }
+
+    /// <summary>Receive what the remote primary of a former standby cluster has written last, as long as WAL arrives.</summary>
+    public sealed record ReceiveRest(Upstream Remote) : JobSpec
+    {
+        public override string Label => $"receiving the last records of {Remote.Name}";
     }
 
     /// <param name="Next">The number that the new timeline is to have.</param>

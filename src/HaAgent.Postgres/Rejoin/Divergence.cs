@@ -100,7 +100,12 @@ internal sealed class Divergence(ServerContext context)
             var row = (await session.QueryAsync(PostgresQueries.LeaderFacts).ConfigureAwait(false))[0];
             if (row[1] is not false)
             {
-                return local with { LeaderInRecovery = true, Unknown = $"{name} is still in recovery" };
+                return local with
+                {
+                    LeaderInRecovery = true,
+                    StandbyHas = Lsn.TryParse((string?)row[4], out var position) ? position : Lsn.Unknown,
+                    Unknown = $"{name} is still in recovery",
+                };
             }
 
             var identifier = (string)row[0]!;

@@ -82,7 +82,10 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) => throw NotAsked();
 
-    public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => throw NotAsked();
+    /// <summary>What another server says of itself; null: nobody asks one.</summary>
+    public DivergenceFacts? Other { get; init; }
+
+    public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => Task.FromResult(Other ?? throw NotAsked());
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => throw NotAsked();
 

@@ -33,4 +33,20 @@ public class A_cluster_that_has_become_a_standby
         Assert.Equal(RewindState.CheckDue, After.Readings(Given.Replica().OfStandbyCluster("10.8.8.8:5432").State(_ => left)).Lineage.State);
         Assert.Equal(RewindState.CheckDue, After.Readings(Given.Replica().State(_ => left)).Lineage.State);
     }
+
+    [Fact]
+    public void Asks_for_the_last_records_once_when_it_is_to_have_a_primary_again()
+    {
+        var followed = After.Readings(Leader().OfStandbyCluster());
+        Assert.Null(followed.FormerRemote);
+
+        var free = After.Readings(Leader().State(_ => followed));
+        Assert.Equal("10.9.9.9:5432", free.FormerRemote?.Name.ToString());
+        Assert.Equal(free.FormerRemote, After.Readings(Leader().State(_ => free)).FormerRemote);
+
+        Assert.Null(After.Job(free, new JobSpec.ReceiveRest(free.FormerRemote!), new JobResult.Failed("nothing arrives")).FormerRemote);
+        Assert.Null(After.Readings(Given.Replica().State(_ => free)).FormerRemote); // another leads
+    }
+
+    private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).LeadBy("a");
 }

@@ -96,6 +96,7 @@ internal static class Deeds
         .. Each<JobSpec.BaseBackup>(CloneFromReplica, CloneWithoutLeader, CloneFromRemote),
         .. Each<JobSpec.StartReplica>(StartAsStandbyLeader),
         .. Each<JobSpec.StopForDemotion>(NoPrimaryInStandbyCluster),
+        .. Each<JobSpec.ReceiveRest>(RemoteMayHaveMore),
     ];
 
     public static readonly ImmutableHashSet<Deed> All = [.. Common, .. ByTranscriptOnly, .. Unreached];

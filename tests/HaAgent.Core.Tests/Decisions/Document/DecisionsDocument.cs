@@ -53,6 +53,7 @@ internal sealed class DecisionsDocument(RuleSource source, IEnumerable<Example> 
         [typeof(JobSpec.StartPrimary)] = "Starts PostgreSQL as primary",
         [typeof(JobSpec.StartReplica)] = "Starts PostgreSQL as a replica",
         [typeof(JobSpec.PrePromote)] = "Asks the operator's `pre_promote` script",
+        [typeof(JobSpec.ReceiveRest)] = "Receives what the former remote primary has written last",
         [typeof(JobSpec.Promote)] = "Promotes PostgreSQL",
         [typeof(JobSpec.StopForHandOver)] = "Stops PostgreSQL in order, for another to take over",
         [typeof(JobSpec.StopForDemotion)] = "Stops PostgreSQL in order, and starts it again as a standby",
