@@ -328,7 +328,8 @@ run_tests() {
     program=$open/bin/$project
   fi
   local priority=()
-  [[ -z ${beside:-} ]] || priority=(chrt --idle 0)
+  # Where Linux shares the processors between sessions first, the priority of a process counts only within its own session.
+  [[ -z ${beside:-} ]] || priority=(sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh)
   HAAGENT_TEST_LOGS="$results/$name" run_child "${priority[@]}" timeout --kill-after=10 "${time_limit:-900}" "$program" -noLogo -noColor \
     -parallel "${parallel:-none}" -maxThreads "${lanes:-default}" -reporter quiet -xml "${open:-$results}/$name.xml" "$@" >"$log" 2>&1 || code=$?
   if [[ -n $open ]]; then
@@ -632,7 +633,7 @@ mutants() {
     spoil "$tree" "$name" file line becomes
     spoil "$tree" "$name" also-file also-line also-becomes
     dotnet build "$tree/tests/HaAgent.Simulation" --configuration Release --verbosity quiet -nodeReuse:false \
-      -p:TreatWarningsAsErrors=false >"$tree/build.log" 2>&1 || die "mutant $name does not build: see $tree/build.log"
+      -p:TreatWarningsAsErrors=false -p:RunAnalyzers=false >"$tree/build.log" 2>&1 || die "mutant $name does not build: see $tree/build.log"
     if "$tree/tests/HaAgent.Simulation/bin/Release/net10.0/HaAgent.Simulation" "${HAAGENT_SIM_HISTORIES:-1000}" --first --no-coverage \
       --laws "$(mutant_field "$name" laws)" >"$tree/$name.log"; then
       say "ESCAPED  $name"
