@@ -74,8 +74,38 @@ public class Standby_clusters : ClusterTest
         Assert.Equal([], await Cluster.WritableAsync());
     }
 
+    /// <summary>With several hosts and a slot, PostgreSQL takes WAL only from a writable one. After the demotion there is none.</summary>
+    [Fact]
+    public async Task Fetch_the_last_rows_from_a_demoted_cluster_of_several_hosts()
+    {
+        var leader = await StartAsync(new ClusterOptions
+        {
+            Scope = "east",
+            Nodes = 2,
+            Witness = false,
+            MoreDcs = new() { ["slots"] = new JsonObject { ["west"] = new JsonObject { ["type"] = "physical" } } },
+        });
+        var hosts = Cluster.Nodes.OrderBy(node => node == leader).ToList();
+        var west = await FollowerAsync(new JsonObject
+        {
+            ["host"] = string.Join(',', hosts.Select(node => node.Configuration.Address)),
+            ["port"] = string.Join(',', hosts.Select(Port)),
+            ["primary_slot_name"] = "west",
+        });
+        var next = await StandbyLeaderAsync(west);
+        await LoseStreamAsync(next);
+        await leader.QueryAsync("CREATE TABLE last AS SELECT 'kept' AS what");
+
+        await HandOverAsync(Cluster, west, next);
+
+        Assert.Equal("kept", await next.QueryAsync("SELECT what FROM last"));
+    }
+
+    private Task<TestCluster> FollowerAsync(AgentProcess remote) =>
+        FollowerAsync(new JsonObject { ["host"] = remote.Configuration.Address, ["port"] = remote.Configuration.PostgresPort });
+
     /// <summary>A standby cluster of two that was created as one.</summary>
-    private async Task<TestCluster> FollowerAsync(AgentProcess remote)
+    private async Task<TestCluster> FollowerAsync(JsonObject section)
     {
         var west = await PrepareAsync(new ClusterOptions
         {
@@ -83,7 +113,7 @@ public class Standby_clusters : ClusterTest
             Nodes = 2,
             Names = ["x", "y"],
             Store = Cluster.Store,
-            MoreDcs = new() { ["standby_cluster"] = new JsonObject { ["host"] = remote.Configuration.Address, ["port"] = remote.Configuration.PostgresPort } },
+            MoreDcs = new() { ["standby_cluster"] = section },
         });
         foreach (var node in west.Nodes)
         {

@@ -24,6 +24,7 @@ public class A_standby_cluster
         await StreamsAsync(b);
         Assert.Equal("b", await a.AskAsync("SELECT application_name FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = 'dr'"));
         Assert.Equal("false", await b.AskAsync("SHOW restore_command"));
+        Assert.Equal("true %r", await b.AskAsync("SHOW archive_cleanup_command"));
         Assert.Equal("50ms", await b.AskAsync("SHOW recovery_min_apply_delay"));
         Assert.Equal("7MB", await b.AskAsync("SHOW work_mem"));
         var facts = await b.Server.CompareAsync(remote, TestServer.Stop);
@@ -36,6 +37,23 @@ public class A_standby_cluster
         Assert.Equal("0", await c.AskAsync("SHOW recovery_min_apply_delay")); // it would come on top of the one of b
         Assert.Equal("false", await c.AskAsync("SHOW restore_command"));
         Ports.Release(nobody);
+    }
+
+    [Fact]
+    public async Task Asks_the_host_with_the_most_WAL_when_none_is_a_primary()
+    {
+        await using var a = await TestServer.PrimaryAsync();
+        await using var behind = await a.ReplicaAsync("behind");
+        await behind.StopAsync();
+        await a.AskAsync("CREATE TABLE last()");
+        await a.StopAsync();
+        await a.StartAsync(asPrimary: false);
+        await behind.StartAsync(asPrimary: false);
+
+        var facts = await behind.Server.CompareAsync(Remote(Following("127.0.0.1,127.0.0.1", $"{behind.Options.Port},{a.Options.Port}")), TestServer.Stop);
+
+        Assert.Equal($"postgres://127.0.0.1:{a.Options.Port}", facts.Asked?.ConnUrl);
+        Assert.True(facts.StandbyHas > (await behind.ProbeAsync()).Position);
     }
 
     /// <summary>A wrong host or port under <c>standby_cluster</c>: nothing that lies here may be judged by that.</summary>
@@ -82,6 +100,7 @@ public class A_standby_cluster
             ["port"] = port,
             ["primary_slot_name"] = "dr",
             ["restore_command"] = "false",
+            ["archive_cleanup_command"] = "true %r",
             ["recovery_min_apply_delay"] = 50,
         },
         ["postgresql"] = new JsonObject { ["parameters_standby_leader"] = new JsonObject { ["work_mem"] = "7MB" } },

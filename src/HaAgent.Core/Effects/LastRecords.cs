@@ -3,41 +3,81 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Waits until the local standby has all that another server has that was a primary until a moment ago.</summary>
+/// <summary>Waits until the local standby has all WAL of another cluster, which had the primary until a moment ago.</summary>
 internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
 {
-    /// <summary>PostgreSQL tries to connect every <c>wal_retrieve_retry_interval</c>, which is 5 s unless somebody has changed it.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Standstill = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(1);
 
-    /// <returns>Failed: for 10 s nothing has arrived, and the other one has more or does not answer.</returns>
+    /// <returns>Failed: the other one has not answered for 10 s; or it has more, and nothing has arrived for 10 s.</returns>
     public async Task<JobResult> ReceiveAsync(Upstream other, CancellationToken cancelled)
     {
-        var (last, since) = (Lsn.Unknown, Instant.Now(clock));
+        var until = Instant.Now(clock) + Patience;
         while (true)
         {
             var there = await postgres.CompareAsync(other, cancelled);
-            var here = (await postgres.ProbeAsync(Instant.Now(clock) + ProbeLimit, cancelled)).Sql is SqlReading.Answered sql ? sql.Position : Lsn.Unknown;
-            if (IsPrimary(there) || (there.StandbyHas.IsKnown && here >= there.StandbyHas))
+            if (IsPrimary(there))
             {
                 return new JobResult.Done();
             }
 
-            var now = Instant.Now(clock);
-            if (here > last)
+            // The first answer counts. A standby of a primary that still writes would have more each time.
+            if (there.StandbyHas.IsKnown)
             {
-                (last, since) = (here, now);
+                return await CatchUpAsync(there.Asked ?? other, there.StandbyHas, cancelled);
             }
-            else if (now - since >= Patience)
+
+            if (Instant.Now(clock) >= until)
             {
-                return new JobResult.Failed(there.StandbyHas.IsKnown
-                    ? $"{other.Name} has WAL up to {there.StandbyHas}, and nothing has arrived after {here} for {Patience.TotalSeconds:0} s: commits may be lost"
-                    : $"{other.Name} does not say what it has: {there.Unknown}");
+                return new JobResult.Failed($"{other.Name} does not say what it has, so commits may be lost: {there.Unknown}");
             }
 
             await Task.Delay(Pause, clock, cancelled);
         }
+    }
+
+    private async Task<JobResult> CatchUpAsync(Upstream source, Lsn goal, CancellationToken cancelled)
+    {
+        var (received, receivedAt) = (Lsn.Unknown, Instant.Now(clock));
+        var (replayed, replayedAt) = (received, receivedAt);
+        var isRedirected = false;
+        while (true)
+        {
+            var reading = await postgres.ProbeAsync(Instant.Now(clock) + ProbeLimit, cancelled);
+            var now = Instant.Now(clock);
+            if (reading.Sql is SqlReading.Answered sql)
+            {
+                (received, receivedAt) = sql.Position > received ? (sql.Position, now) : (received, receivedAt);
+                (replayed, replayedAt) = sql.Replayed > replayed ? (sql.Replayed, now) : (replayed, replayedAt);
+            }
+
+            if (received >= goal)
+            {
+                return new JobResult.Done();
+            }
+
+            // PostgreSQL connects again only when it has replayed what it has. So replay is progress too.
+            if (now - receivedAt >= Patience && now - replayedAt >= Patience)
+            {
+                return new JobResult.Failed($"{source.Name} has WAL up to {goal}, and nothing has arrived after {received} for {Patience.TotalSeconds:0} s: commits may be lost");
+            }
+
+            if (!isRedirected && now - receivedAt >= Standstill)
+            {
+                isRedirected = await RedirectAsync(source, cancelled);
+            }
+
+            await Task.Delay(Pause, clock, cancelled);
+        }
+    }
+
+    /// <summary>The settings of the standby cluster may be in the way now: they ask for a writable host and for a slot on it, or they delay the replay.</summary>
+    private async Task<bool> RedirectAsync(Upstream source, CancellationToken cancelled)
+    {
+        var withoutSlot = source with { Remote = source.Remote is { } remote ? remote with { Slot = null } : null };
+        return (await postgres.ApplyAsync(new(IsPrimary: false, withoutSlot, Force: true), cancelled)).Done;
     }
 
     /// <summary>It still takes writes, so there is no last record. The operator has decided to go on without it.</summary>

@@ -21,7 +21,11 @@ public sealed partial record NodeState
         (JobSpec.PrePromote, JobResult.Done) => this with { Promotion = Promotion.Came(PromotionStep.Agreed) },
         (JobSpec.PrePromote, JobResult.Cancelled) => this with { Promotion = Promotion.Came(PromotionStep.CalledOff) },
         (JobSpec.PrePromote, _) => this with { Promotion = Promotion.Came(PromotionStep.Refused) },
-        (JobSpec.ReceiveRest, _) => this with { FormerRemote = null },
+        (JobSpec.ReceiveRest, var result) => this with
+        {
+            FormerRemote = result is JobResult.Cancelled ? FormerRemote : null,
+            Server = Server.ConfigurationBegun(), // the job may have told it to stream from another host
+        },
         (JobSpec.Promote, JobResult.Done) => this,
         (JobSpec.Promote, _) => this with
         {

@@ -139,14 +139,14 @@ public sealed partial record NodeState
         var remote = v.Remote();
         if (remote?.ConnUrl == Remote?.ConnUrl)
         {
-            return FormerRemote is not null && (v.LeaderIsAnother() || v.IsPrimary()) ? this with { FormerRemote = null } : this;
+            return FormerRemote is not null && (v.LeaderIsRunningPrimary() || v.IsPrimary()) ? this with { FormerRemote = null } : this;
         }
 
         var isDoubtful = v.Directory() is not null && (remote is not null || Lineage.State is RewindState.Needed or RewindState.Failed);
         return this with
         {
             Remote = remote,
-            FormerRemote = remote is null && Remote is { HasAddress: true } && v.IsReplica() ? Remote : null,
+            FormerRemote = remote is null && Remote is { HasAddress: true } && !v.IsPrimary() ? Remote : null,
             Lineage = isDoubtful ? Lineage.InDoubt() : Lineage,
         };
     }

@@ -215,6 +215,9 @@ public sealed record DivergenceFacts
 
     /// <summary>How far the other server has received or replayed WAL; unknown unless it is in recovery.</summary>
     public Lsn StandbyHas { get; init; }
+
+    /// <summary>The standby that has said so: a remote cluster may have several hosts. Null unless the other server is in recovery.</summary>
+    public Upstream? Asked { get; init; }
     public Timeline LeaderTimeline { get; init; }
     public ImmutableArray<HistoryLine> LeaderHistory { get; init; } = [];
     public WalPosition Local { get; init; }

@@ -25,7 +25,7 @@ internal sealed class Divergence(ServerContext context)
 
             // The leader is asked even if the local position is unknown: to replace the local data, nothing more is needed.
             var facts = await LocalAsync(stop).ConfigureAwait(false);
-            return await WithLeaderAsync(facts, leader.Name, address, stop).ConfigureAwait(false);
+            return await WithLeaderAsync(facts, leader, address, stop).ConfigureAwait(false);
         }
         catch (NpgsqlException e)
         {
@@ -91,7 +91,7 @@ internal sealed class Divergence(ServerContext context)
     }
 
     private async Task<DivergenceFacts> WithLeaderAsync(
-        DivergenceFacts local, NodeName name, UpstreamAddress address, CancellationToken stop)
+        DivergenceFacts local, Upstream leader, UpstreamAddress address, CancellationToken stop)
     {
         var session = await SqlSession.OpenAsync(context.Connections.ForRewind(address), context.Clock, Within, stop)
             .ConfigureAwait(false);
@@ -104,14 +104,15 @@ internal sealed class Divergence(ServerContext context)
                 {
                     LeaderInRecovery = true,
                     StandbyHas = Lsn.TryParse((string?)row[4], out var position) ? position : Lsn.Unknown,
-                    Unknown = $"{name} is still in recovery",
+                    Asked = leader,
+                    Unknown = $"{leader.Name} is still in recovery",
                 };
             }
 
             var identifier = (string)row[0]!;
             if (context.Board.Latest.Directory is DataDirectory.Initialized { SystemIdentifier: { Length: > 0 } own } && own != identifier)
             {
-                return local with { LeaderSystemIdentifier = identifier, Unknown = $"{name} belongs to another cluster: its system identifier is {identifier}, and here it is {own}" };
+                return local with { LeaderSystemIdentifier = identifier, Unknown = $"{leader.Name} belongs to another cluster: its system identifier is {identifier}, and here it is {own}" };
             }
 
             var timeline =

@@ -45,7 +45,17 @@ public class A_cluster_that_has_become_a_standby
         Assert.Equal(free.FormerRemote, After.Readings(Leader().State(_ => free)).FormerRemote);
 
         Assert.Null(After.Job(free, new JobSpec.ReceiveRest(free.FormerRemote!), new JobResult.Failed("nothing arrives")).FormerRemote);
-        Assert.Null(After.Readings(Given.Replica().State(_ => free)).FormerRemote); // another leads
+        Assert.Null(After.Readings(Given.Replica().State(_ => free)).FormerRemote); // another is the primary
+    }
+
+    [Fact]
+    public void Remembers_whom_to_ask_until_somebody_has_asked()
+    {
+        var followed = After.Readings(Leader().OfStandbyCluster());
+        var free = After.Readings(Leader().NotAnswering().State(_ => followed));
+        Assert.NotNull(free.FormerRemote);
+        Assert.NotNull(After.Job(free, new JobSpec.ReceiveRest(free.FormerRemote), new JobResult.Cancelled()).FormerRemote);
+        Assert.NotNull(After.Readings(Given.Replica().LeadBy("c").State(_ => free)).FormerRemote); // c may be lost before its promotion
     }
 
     private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).LeadBy("a");
