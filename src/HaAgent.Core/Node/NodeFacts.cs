@@ -172,13 +172,10 @@ internal static class NodeFacts
         : v.LeaderIsRunningPrimary() ? v.LeaderUpstream()
         : null;
 
-    /// <summary>The local history is known to have left the cluster's: leading with it would lose what the others have.</summary>
+    /// <summary>The local history has left the cluster's, or a rewind has failed: leading with it would lose what the others have.</summary>
     public static bool HasLeftHistory(this NodeView v) => v.State.Lineage.State is RewindState.Needed or RewindState.Failed;
 
     public static bool HasTwinTimeline(this NodeView v) => v.State is { Lineage.State: RewindState.Failed, Lineage.HasTwin: true };
-
-    /// <summary>The local server is proven to hold what the leader never had. A rewind that failed for want of a tool proves nothing.</summary>
-    public static bool IsDiverged(this NodeView v) => v.State.Lineage.State == RewindState.Needed || v.HasTwinTimeline();
 
     public static bool IsStartingUp(this NodeView v) => v.Running() && v.Postgres.Sql is SqlReading.Rejecting;
 

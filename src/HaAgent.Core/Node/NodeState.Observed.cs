@@ -88,7 +88,10 @@ public sealed partial record NodeState
     private NodeState AfterWal(NodeView v) => v.Sql() switch
     {
         { InRecovery: false, Timeline.IsKnown: true } sql => this with { Lineage = Lineage.Writes(sql.Timeline) },
-        { ReplicationState: "streaming" } => this with { Lineage = Lineage.Streams() },
+        { ReplicationState: "streaming" } sql => this with
+        {
+            Lineage = Lineage.Streams(v.LeaderIsRunningPrimary() && sql.Timeline.IsKnown && sql.Timeline == v.Cluster?.LeaderMember?.Timeline ? (v.LeaderName(), sql.Timeline) : null),
+        },
         null when !v.Running() && v.Directory() is { HasStandbySignal: false, Unfinished: false, HasBackupLabel: false } directory
                 && directory.State is not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
             // The control file speaks of the timeline before until the first checkpoint after a promotion.

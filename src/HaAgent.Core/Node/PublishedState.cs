@@ -21,6 +21,8 @@ public static class PublishedState
                     return PostgresState.InitializingNewCluster;
                 case JobSpec.BaseBackup when !v.Running():
                     return PostgresState.CreatingReplica;
+                case JobSpec.StartReplica when v.HasLeftHistory() || MayHoldLostRows(v):
+                    return PostgresState.Starting;
                 case JobSpec.Bootstrap or JobSpec.BaseBackup or JobSpec.StartPrimary or JobSpec.StartReplica:
                     return v.Sql() is null ? PostgresState.Starting : PostgresState.Running;
                 case JobSpec.StopForHandOver { } when job.Phase == "stopping":
@@ -63,8 +65,13 @@ public static class PublishedState
     private static PostgresState WhileRunning(NodeView v) =>
         v.State.Server.IsBeingFenced || v.State.Operation?.DownSince is not null ? PostgresState.Stopping
         : v.IsStartingUp() || (v.Sql() is null && !v.State.Server.HasAnswered) ? PostgresState.Starting
-        : v.IsReplica() && v.IsDiverged() ? PostgresState.Diverged
+        : v.IsReplica() && v.HasLeftHistory() ? PostgresState.Diverged
+        : v.IsReplica() && MayHoldLostRows(v) ? PostgresState.Starting
         : PostgresState.Running;
+
+    /// <summary>A former primary gets no readers before it streams from its successor, or was compared with it.</summary>
+    private static bool MayHoldLostRows(NodeView v) =>
+        v.State.Lineage is { State: RewindState.CheckDue, WroteOn.IsKnown: true } && v.LeaderIsRunningPrimary() && !v.Paused();
 
     private static PostgresState WhileStopped(NodeView v) =>
         v.State.Server.StartFailed is not null ? PostgresState.StartFailed

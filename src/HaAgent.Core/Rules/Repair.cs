@@ -78,7 +78,7 @@ internal static class Repair
         v.State.Lineage.State == RewindState.CheckDue && HasNumberOfLeader(v) && !v.Unlocked() && v.RunningPrimary() is not null && !v.Paused() && !HasFailedLately(v);
 
     /// <summary>The settings allow what would bring the local server back to the leader's history.</summary>
-    public static bool IsAllowed(NodeView v) => v.HasTwinTimeline() ? MayDiscardAfterFailure(v) : MayRewindOrDiscard(v);
+    public static bool IsAllowed(NodeView v) => v.State.Lineage.State == RewindState.Failed ? MayDiscardAfterFailure(v) : MayRewindOrDiscard(v);
 
     /// <summary>What a failed rewind has left may be removed, and another node is the running primary (S5).</summary>
     public static bool MayDiscardNow(NodeView v) =>
@@ -94,8 +94,12 @@ internal static class Repair
     private static bool MustRewindBlindly(NodeView v) =>
         v.State.Lineage.State == RewindState.CheckDue && !IsCleanlyStopped(v) && v.Cluster?.LeaderMember?.Timeline > v.Directory()?.Checkpoint.Timeline;
 
-    /// <remarks>Not while nobody leads: who might has no time for it.</remarks>
-    private static bool IsInDoubt(NodeView v) => !v.Unlocked() && v.State.Lineage.State == RewindState.CheckDue && (MayRewindOrDiscard(v) || HasNumberOfLeader(v));
+    /// <remarks>
+    /// Not while nobody leads: who might has no time for it. Where the settings allow no repair, the answer still decides whether the server gets readers. One that
+    /// streams needs no comparison for that.
+    /// </remarks>
+    private static bool IsInDoubt(NodeView v) => !v.Unlocked() && v.State.Lineage.State == RewindState.CheckDue
+        && (MayRewindOrDiscard(v) || HasNumberOfLeader(v) || v.Sql() is { InRecovery: true, ReplicationState: not "streaming" });
 
     private static bool IsCleanlyStopped(NodeView v) =>
         v.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery };

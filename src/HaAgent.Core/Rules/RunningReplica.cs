@@ -22,7 +22,7 @@ internal static class RunningReplica
 
         .. Repair.OfRunningReplica,
 
-        Rule.Automatic("R34", v => v.LeaderIsAnother() && v.IsDiverged()
+        Rule.Automatic("R34", v => v.LeaderIsAnother() && v.HasLeftHistory()
             ? new Wait(new(Repair.IsAllowed(v) ? ReasonId.RewindNeeded : ReasonId.DivergedAndLeft, new() { Node = v.LeaderName(), MyTimeline = v.Timeline() }))
             : null),
 

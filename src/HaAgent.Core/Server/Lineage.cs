@@ -19,6 +19,12 @@ public sealed record Lineage
     /// </summary>
     public bool HasTwin { get; private init; }
 
+    /// <summary>A comparison has shown that it has left. A rewind that failed does not show that: a tool may be missing.</summary>
+    private bool IsProven => State == RewindState.Needed || (State == RewindState.Failed && WasProven);
+
+    /// <summary>It was known to have left when the rewind failed.</summary>
+    private bool WasProven { get; init; }
+
     /// <summary>
     /// The timeline on which the local server last took writes of its own; unknown once it has streamed from another. Another primary on
     /// the same one has begun its own of that number.
@@ -41,7 +47,7 @@ public sealed record Lineage
     internal Lineage InDoubtUnlessKnown() => State is RewindState.Idle or RewindState.Done ? InDoubt() : this;
 
     /// <summary>What lies here cannot be used as it is.</summary>
-    internal Lineage Broken() => this with { State = RewindState.Failed, HasTwin = false };
+    internal Lineage Broken() => this with { State = RewindState.Failed, HasTwin = false, WasProven = IsProven };
 
     /// <summary>The data directory was copied from another member.</summary>
     internal Lineage Copied() => this with { State = RewindState.Idle, WroteOn = default };
@@ -53,7 +59,14 @@ public sealed record Lineage
     internal Lineage Writes(Timeline on) => this with { WroteOn = on };
 
     /// <summary>The server takes its WAL from another. So what failed before may have been no fault of its history: it is to be found out anew.</summary>
-    internal Lineage Streams() => this with { WroteOn = default, State = State == RewindState.Failed && !HasTwin ? RewindState.CheckDue : State };
+    /// <param name="shared">The leader and its timeline, if the server has got onto that one; else null.</param>
+    /// <remarks>PostgreSQL says "streaming" also while it only tries to. So a proof stands until the server follows a history that it was not compared with.</remarks>
+    internal Lineage Streams((NodeName Leader, Timeline Number)? shared)
+    {
+        var isOpen = !(State == RewindState.Failed && HasTwin)
+            && (IsProven ? shared is { } now && now != (Judged.Leader, Judged.Published) : State == RewindState.Failed);
+        return this with { WroteOn = default, State = isOpen ? RewindState.CheckDue : State };
+    }
 
     /// <summary>It does not get to stream although its leader runs.</summary>
     /// <param name="patience">After so long the history is looked at again, whatever the server says of itself.</param>

@@ -15,8 +15,10 @@ internal static class Trouble
     public static string? Of(NodeView v)
     {
         var (server, isDown) = (v.State.Server, !v.Running());
-        return v.LeaderIsAnother() && v.IsDiverged() && !Repair.IsAllowed(v) && !v.Paused()
-                ? "its data has left the history of the leader, and the settings forbid the repair: haagentctl reinit replaces it"
+        return v.LeaderIsAnother() && v.HasLeftHistory() && !Repair.IsAllowed(v) && !v.Paused()
+                ? v.State.Lineage is { State: RewindState.Failed, HasTwin: false }
+                    ? "pg_rewind has failed, and the settings forbid to remove its data: haagentctl reinit replaces it"
+                    : "its data has left the history of the leader, and the settings forbid the repair: haagentctl reinit replaces it"
             : isDown && server.FailedCopies.Count is > 0 and var count
                 ? string.Create(CultureInfo.InvariantCulture, $"no copy of the cluster could be made in {count} {(count == 1 ? "try" : "tries")}: {LogSays}")
             : isDown && server.RepairFailedAt is not null && v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed

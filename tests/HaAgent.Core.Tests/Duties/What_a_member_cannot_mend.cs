@@ -38,6 +38,19 @@ public class What_a_member_cannot_mend
     }
 
     [Fact]
+    public void Includes_a_rewind_that_failed_until_the_server_follows_another_history()
+    {
+        var failed = Given.Replica().State(s => s.With(new() { Rewind = RewindState.Failed })).Settings(s => s with { UsePgRewind = true });
+        Assert.StartsWith("pg_rewind has failed", Trouble.Of(failed), StringComparison.Ordinal);
+        Assert.Equal(PostgresState.Diverged, PublishedState.State(failed));
+
+        var proven = new Lineage().Compared(new(new("a"), new(2), new(2)), hasLeft: true).Broken();
+        Assert.Equal(RewindState.Failed, proven.Streams(shared: null).State);
+        Assert.Equal(RewindState.CheckDue, proven.Streams((new("c"), new(3))).State);
+        Assert.Equal(RewindState.CheckDue, new Lineage().InDoubt().Broken().Streams(shared: null).State);
+    }
+
+    [Fact]
     public void Is_tried_again_after_a_wait_that_doubles_up_to_ten_minutes()
     {
         var waits = Enumerable.Range(1, 9).Select(count => NewCopy.NextAt(Failing(count)) - Given.Now);

@@ -1,0 +1,64 @@
+using System.Text.Json.Nodes;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests;
+
+/// <summary>A primary comes back with a table that its successor has never had, and pg_rewind does not help.</summary>
+public class The_steps_of_a_repair : ClusterTest
+{
+    [Theory]
+    [InlineData(true, "pg_rewind has failed", "remove_data_directory_on_rewind_failure")]
+    [InlineData(false, "its data has left the history of the leader", "remove_data_directory_on_diverged_timelines")]
+    public async Task End_in_quarantine_until_a_setting_allows_a_new_copy(bool usesRewind, string trouble, string setting)
+    {
+        var old = await StartAsync(new ClusterOptions
+        {
+            Nodes = 2,
+            LoopWaitSeconds = 1,
+            MoreDcs = new() { ["postgresql"] = new JsonObject { ["use_pg_rewind"] = usesRewind } },
+            MoreLocal = new()
+            {
+                ["postgresql"] = new JsonObject
+                {
+                    ["bin_name"] = new JsonObject { ["pg_rewind"] = "no_pg_rewind" },
+                    ["create_replica_methods"] = new JsonArray("broken", "basebackup"),
+                    ["broken"] = new JsonObject { ["command"] = "/bin/false" },
+                    ["basebackup"] = new JsonObject { ["checkpoint"] = "fast" },
+                },
+            },
+        });
+        var successor = await DivergeAsync(old);
+
+        old.Start();
+        await Eventually.HoldsAsync($"{old.Name} is called diverged, and was never called healthy", Patience, async () =>
+        {
+            Assert.NotEqual(200, await old.Rest.CheckAsync("/replica"));
+            return (string?)(await old.Rest.StatusAsync())?["state"] == "diverged";
+        });
+        await Eventually.HoldsAsync("list, status and metrics say so", Patience, async () =>
+            (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(trouble, StringComparison.Ordinal)
+            && (await old.Rest.GetAsync("/patroni")).Body.Contains(trouble, StringComparison.Ordinal)
+            && (await old.Rest.GetAsync("/metrics")).Body.Split('\n').Any(line => line.StartsWith("haagent_in_trouble", StringComparison.Ordinal) && line.EndsWith(" 1", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("an operator can still read the rows", Patience, async () => await old.QueryAsync("SELECT what FROM private") == "only here");
+
+        Assert.Equal(200, (await successor.Rest.PatchConfigAsync(new() { ["postgresql"] = new JsonObject { [setting] = true } })).Code);
+        await Cluster.WaitUntilStreamingAsync(old, Patience);
+        Assert.Equal("t", await old.QueryAsync("SELECT to_regclass('private') IS NULL"));
+        Assert.Contains("Error creating replica using method broken", await File.ReadAllTextAsync(old.LogFile), StringComparison.Ordinal);
+        await AssertOneWriterAtMostAsync();
+    }
+
+    /// <returns>The new leader. The host of the old one is down.</returns>
+    private async Task<AgentProcess> DivergeAsync(AgentProcess old)
+    {
+        var successor = Cluster.Nodes.Single(node => node != old);
+        await successor.StopAsync(Patience);
+        await old.QueryAsync("CREATE TABLE private AS SELECT 'only here' AS what");
+        await old.LoseHostAsync();
+        await Cluster.Store.EndLeaseAsync(await Cluster.LeaderKeyAsync()); // how long it runs is another test's subject
+        successor.Start();
+        await Cluster.WaitForLeaderAsync(successor, Patience);
+        return successor;
+    }
+}
