@@ -108,7 +108,12 @@ public sealed partial record NodeState
     {
         var isStuck = v.Job is null && v.Sql() is { InRecovery: true } sql && (sql.ReplicationState != "streaming" || IsFedInVain(sql))
             && v.RunningPrimary() is not null && v.Upstream() is { } source && (source.Name == v.LeaderName() || source.Remote is not null);
-        return this with { Lineage = isStuck ? Lineage.GotStuck(v.At, v.Sql()?.Replayed ?? default, patience: v.Settings.LoopWait + v.Settings.RetryTimeout) : Lineage.GotOn() };
+        var offered = v.IsReplica() && v.LeaderIsAnother() && !v.Settings.Tags.NoStream && v.Cluster is { } cluster ? cluster.Status.Optime : Lsn.Unknown;
+        return this with
+        {
+            Lineage = isStuck ? Lineage.GotStuck(v.At, v.Sql()?.Replayed ?? default, patience: v.Settings.LoopWait + v.Settings.RetryTimeout) : Lineage.GotOn(),
+            Starvation = Starvation.After(Starvation, v.At, v.Position(), offered),
+        };
     }
 
     /// <summary>It streams again, and replays nothing of it: PostgreSQL takes WAL of another timeline of the same number, and breaks off each time.</summary>

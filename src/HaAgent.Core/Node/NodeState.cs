@@ -22,6 +22,9 @@ public sealed partial record NodeState
     /// <summary>Null where this node has no replica, or one that has never told its position.</summary>
     public WalMovement? Wal { get; private init; }
 
+    /// <summary>Null unless this is a replica that should stream, and lacks WAL.</summary>
+    public Starvation? Starvation { get; private init; }
+
     public PeerSurvey Peers { get; private init; } = new();
     public StandbyProgress Replication { get; private init; } = StandbyProgress.None;
     public UpkeepState UpkeepDone { get; private init; } = new();

@@ -24,6 +24,8 @@ internal static class Trouble
             : isDown && server.RepairFailedAt is not null && v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed
                 ? $"its data could not yet be brought back to the history of the leader: {LogSays}"
             : isDown && server.StartFailed is not null ? $"PostgreSQL does not start: {LogSays}"
+            : v.State.Starvation is { } starved && v.At >= starved.Since + v.Settings.Ttl && v.Sql() is not { ReplicationState: "streaming" }
+                ? $"no WAL has arrived after {starved.Position}: the log of its PostgreSQL says why. If that WAL was removed, haagentctl reinit makes a new copy"
             : SyncView.AreCommitsDelayed(v) == true ? "commits wait: no synchronous standby is there to confirm them, and synchronous_mode_strict is on"
             : WhyNotLead.Barred(v) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } barred ? ReasonText.Render(v.Self, barred, paused: false)
             : null;
