@@ -80,6 +80,10 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4038, Level = LogLevel.Information, Message = "The copy goes on: {Megabytes} MB are in {DataDirectory}")]
     public static partial void Copied(ILogger logger, long megabytes, string dataDirectory);
 
+    [LoggerMessage(EventId = 4040, Level = LogLevel.Warning, Message = "The copy into {DataDirectory} has done nothing for {Minutes} minutes. It may wait for a checkpoint of its source. "
+        + "It is ended after {Limit} minutes; haagentctl reinit --force begins it again now")]
+    public static partial void CopyStandsStill(ILogger logger, string dataDirectory, int minutes, int limit);
+
     [LoggerMessage(EventId = 4036, Level = LogLevel.Information,
         Message = "PostgreSQL recovers what was restored into {DataDirectory}. Nobody can connect before it has reached the recovery target")]
     public static partial void RecoveryBegins(ILogger logger, string dataDirectory);

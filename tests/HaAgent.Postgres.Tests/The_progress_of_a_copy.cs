@@ -12,7 +12,7 @@ public class The_progress_of_a_copy
         await using var a = await TestServer.OpenAsync();
         using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
 
-        var problem = await new CopyProgress(context, every: TimeSpan.FromMilliseconds(5)).DuringAsync(async () =>
+        var problem = await new CopyProgress(context, every: TimeSpan.FromMilliseconds(5), patience: TimeSpan.FromHours(1)).DuringAsync(async _ =>
         {
             var folder = Path.Combine(a.Options.DataDirectory, "base", "1");
             Directory.CreateDirectory(folder);
@@ -20,9 +20,24 @@ public class The_progress_of_a_copy
             await File.WriteAllBytesAsync(Path.Combine(a.Options.DataDirectory, "two"), new byte[500], TestServer.Stop);
             await Eventually.HoldsAsync("both files are counted", TestServer.Soon, () => context.Board.Latest.Copied == new ByteCount(3500), TestServer.Stop);
             return "the end";
-        });
+        }, overOldFiles: false, TestServer.Stop);
 
         Assert.Equal("the end", problem);
         Assert.Null(context.Board.Latest.Copied);
+    }
+
+    [Theory]
+    [InlineData("sleep 1000", "has done nothing")]
+    [InlineData("timeout 4 sha256sum /dev/zero", "exit code 124")] // as a restore does that compares old files
+    public async Task Ends_a_program_that_hangs_and_not_one_that_works_without_writing(string script, string end)
+    {
+        await using var a = await TestServer.OpenAsync();
+        using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
+        var program = new DataDirectoryProgram(context, new(context));
+
+        var problem = await new CopyProgress(context, every: TimeSpan.FromMilliseconds(100), patience: TimeSpan.FromSeconds(2))
+            .DuringAsync(stop => program.RunAsync("method", "/bin/sh", ["-c", script], [], "", stop), overOldFiles: true, TestServer.Stop);
+
+        Assert.Contains(end, problem, StringComparison.Ordinal);
     }
 }

@@ -51,6 +51,9 @@ internal static class OrphanedTools
         return ended;
     }
 
+    /// <summary>The processor time, in clock ticks, of all tools that work on this data directory now.</summary>
+    public static long ProcessorTicks(string dataDirectory) => Find(dataDirectory).Sum(tool => ProcScan.ProcessorTicks(tool.Pid));
+
     private static List<(int Pid, string Name)> Find(string dataDirectory)
     {
         var found = new List<(int, string)>();

@@ -163,6 +163,9 @@ internal static partial class ProcScan
             ? parent
             : 0;
 
+    /// <summary>In clock ticks, with that of its children that have ended: fields 14 to 17 in proc(5). 0 when it is gone.</summary>
+    public static long ProcessorTicks(int pid) => StatFields(pid).Skip(11).Take(4).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+
     private static string[] StatFields(int pid)
     {
         var text = Encoding.UTF8.GetString(ReadSmall(pid, "stat"));

@@ -48,9 +48,9 @@ internal sealed class CustomBootstrap(ServerContext context, DataDirectoryRemova
     {
         var options = context.Options;
         var environment = new Dictionary<string, string> { ["PGPASSFILE"] = options.PassFile };
-        if (await new CopyProgress(context).DuringAsync(() => _program.RunAsync(
+        if (await new CopyProgress(context).DuringAsync(enough => _program.RunAsync(
             "bootstrap." + method.Name, method.Program.Command[0], method.Arguments(options.Scope, options.DataDirectory), environment,
-            systemIdentifier: "", stop)).ConfigureAwait(false) is { } problem)
+            systemIdentifier: "", enough), overOldFiles: false, stop).ConfigureAwait(false) is { } problem)
         {
             return problem;
         }

@@ -30,8 +30,9 @@ internal sealed class ReplicaCreation(ServerContext context, DataDirectoryRemova
         var problems = new List<string>();
         foreach (var method in methods)
         {
-            Task<string?> Copy() => TryAsync(method, address, plan.SystemIdentifier, stop);
-            var problem = await Steps.TryAsync(() => method.KeepsData ? Copy() : _progress.DuringAsync(Copy)).ConfigureAwait(false); // the size of old files says nothing
+            var overOldFiles = method.KeepsData && Directory.Exists(Path.Combine(context.DataDirectory, "base"));
+            var problem = await Steps.TryAsync(() =>
+                _progress.DuringAsync(enough => TryAsync(method, address, plan.SystemIdentifier, enough), overOldFiles, stop)).ConfigureAwait(false);
             if (problem is null)
             {
                 PgLog.ReplicaCreated(context.Log, method.Name);
