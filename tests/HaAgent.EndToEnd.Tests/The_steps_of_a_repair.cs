@@ -21,7 +21,7 @@ public class The_steps_of_a_repair : ClusterTest
             {
                 ["postgresql"] = new JsonObject
                 {
-                    ["bin_name"] = new JsonObject { ["pg_rewind"] = "no_pg_rewind" },
+                    ["rewind"] = new JsonArray("no-such-option"),
                     ["create_replica_methods"] = new JsonArray("broken", "basebackup"),
                     ["broken"] = new JsonObject { ["command"] = "/bin/false" },
                     ["basebackup"] = new JsonObject { ["checkpoint"] = "fast" },

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Testing;
@@ -113,6 +114,61 @@ public class A_diverged_server
         Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}");
         await FollowAsync(b, a);
         Assert.Equal("shared", await b.AskAsync("SELECT string_agg(x, ',' ORDER BY x) FROM t"));
+    }
+
+    [Fact]
+    public async Task That_was_a_standby_ahead_of_the_new_primary_and_missed_two_promotions_is_rewound()
+    {
+        await using var a = await TestServer.PrimaryAsync();
+        await using var b = await a.ReplicaAsync("b");
+        await using var ahead = await a.ReplicaAsync("c");
+        await ShareARowAsync(a, b);
+        await PromoteAsync(b);
+        await b.StopAsync();
+        await b.StartAsync(asPrimary: false);
+        await PromoteAsync(b);
+        await a.AskAsync("INSERT INTO t VALUES ('lost')");
+        await Eventually.HoldsAsync("c has the row", TestServer.Soon, async () => await ahead.AskAsync("SELECT count(*) FROM t") == "2", TestServer.Stop);
+
+        var facts = await ahead.Server.CompareAsync(b.Upstream, TestServer.Stop);
+        Assert.Equal((3u, true), (facts.LeaderTimeline.Value, Divergence.Judge(facts)));
+        await ahead.StopAsync();
+        Assert.Equal(RewindOutcome.Done, (await ahead.Server.RewindAsync(b.Upstream, TestServer.Stop)).Outcome);
+
+        await FollowAsync(ahead, b);
+        Assert.Equal("shared", await ahead.AskAsync("SELECT string_agg(x, ',') FROM t"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Gets_the_WAL_that_its_rewind_needs_by_the_restore_command(bool ranAsStandby)
+    {
+        await using var a = await TestServer.PrimaryAsync(change: configuration =>
+        {
+            var section = configuration["postgresql"]!;
+            section["recovery_conf"] = new JsonObject { ["restore_command"] = $"mv {section["data_dir"]}.%f %p" };
+            section["rewind"] = new JsonArray("no-sync");
+        });
+        await using var b = await a.ReplicaAsync("b");
+        await ShareARowAsync(a, b);
+        await PromoteAsync(b);
+        await a.AskAsync("INSERT INTO t VALUES ('lost')");
+        var file = (await a.AskAsync("SELECT pg_walfile_name(pg_switch_wal())"))!;
+        await a.StopAsync();
+        if (ranAsStandby)
+        {
+            await a.StartAsync(asPrimary: false);
+            await a.StopAsync();
+        }
+
+        File.Move(Path.Combine(a.Options.DataDirectory, "pg_wal", file), $"{a.Options.DataDirectory}.{file}");
+
+        var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
+
+        Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
+        await FollowAsync(a, b);
+        Assert.Equal("shared", await a.AskAsync("SELECT string_agg(x, ',') FROM t"));
     }
 
     [Fact]

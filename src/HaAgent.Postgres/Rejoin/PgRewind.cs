@@ -19,6 +19,9 @@ internal sealed class PgRewind(ServerContext context)
     /// <summary>Characters. Only the last part of the tools' output is kept.</summary>
     private const int SurelyWhole = 64 * 1024;
 
+    /// <summary>The last one follows an option that pg_rewind does not know.</summary>
+    private static readonly string[] SignsOfAnError = ["error:", "fatal:", "--help\" for more information"];
+
     private readonly WalRescue _wal = new(context);
     private readonly SingleUserRecovery _recovery = new(context);
 
@@ -162,7 +165,7 @@ internal sealed class PgRewind(ServerContext context)
     {
         var said = result.Error + result.Output;
         return result.ExitCode == OwnFailure && said.Length < SurelyWhole
-            && (said.Contains("error:", StringComparison.Ordinal) || said.Contains("fatal:", StringComparison.Ordinal))
+            && SignsOfAnError.Any(sign => said.Contains(sign, StringComparison.Ordinal))
             && !said.Contains("need to copy", StringComparison.Ordinal);
     }
 
@@ -231,8 +234,10 @@ internal sealed class PgRewind(ServerContext context)
             "--progress", $"--target-pgdata={context.DataDirectory}", $"--source-server={connection}", .. configuration.RewindArguments,
         ];
         var elsewhere = context.Options.ConfigDirectory != context.DataDirectory;
-        restoresItself = configuration.RecoveryConf.ContainsKey("restore_command")
-            && (!elsewhere || version.Has(PostgresCapability.RewindConfigFile));
+
+        // pg_rewind takes the command from the server's files, and fails if it is not there. A former primary does not have it there.
+        restoresItself = (!elsewhere || version.Has(PostgresCapability.RewindConfigFile))
+            && ConfReader.Read(context.Files.ConfPath(configuration)).InForce("restore_command") is { Value.Length: > 0 };
         if (restoresItself)
         {
             arguments.Add("--restore-target-wal");
