@@ -5,6 +5,7 @@ using HaAgent.Testing.Etcd;
 namespace HaAgent.Ctl.Tests;
 
 /// <summary>Against a real etcd that holds what a real three-node cluster wrote (dcs-layout.md 2).</summary>
+[Collection(nameof(RealTime))]
 public sealed class A_cluster_in_etcd : IAsyncLifetime
 {
     private const string Config =

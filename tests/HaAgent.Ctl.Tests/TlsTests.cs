@@ -6,6 +6,7 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests;
 
+[Collection(nameof(RealTime))]
 public sealed class A_member_with_tls : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
