@@ -52,6 +52,30 @@ public sealed class Programs_that_make_data_directories : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
+    [Fact]
+    public async Task That_fail_leave_the_cluster_to_another_node_whose_replica_is_copied_in_its_place()
+    {
+        await PrepareAsync(new ClusterOptions { MoreLocal = new() { ["tags"] = new JsonObject { ["clonefrom"] = true } } });
+        var (a, b, c) = (Cluster["a"], Cluster["b"], Cluster["c"]);
+        a.WriteConfiguration(a.Configuration with { MoreLocal = new() { ["bootstrap"] = new JsonObject { ["post_init"] = "/bin/false" } } });
+        a.Start();
+        await Eventually.HoldsAsync("a has given up", Patience, () => !a.IsRunning);
+        Assert.Contains("/bin/false", await File.ReadAllTextAsync(a.LogFile), StringComparison.Ordinal);
+        Assert.Null(await Cluster.ReadStoreAsync("initialize"));
+
+        b.WriteConfiguration(b.Configuration with { MoreLocal = [] });
+        b.Start();
+        await Cluster.WaitForLeaderAsync(b, Patience);
+        c.Start();
+        await Eventually.HoldsAsync("c has told the others that it streams", Patience, async () =>
+            (await Cluster.ReadStoreAsync("members/c"))?.Value.Contains("streaming", StringComparison.Ordinal) == true);
+        await File.WriteAllTextAsync(Path.Combine(c.DataDirectory, "from c"), "");
+        a.Start();
+
+        await Cluster.WaitUntilStreamingAsync(a, Patience);
+        Assert.True(File.Exists(Path.Combine(a.DataDirectory, "from c")));
+    }
+
     private static async Task InBackupAsync(string tool, IReadOnlyList<string> words, string input = "") =>
         (await Command.RunAsync(Path.Combine(PostgresInstallation.BinDirectory, tool), words, Patience, input, unprivileged: true)).OrThrow();
 
