@@ -19,6 +19,8 @@ readonly etcd_promises=(-method '*.Tests.Etcd.*' -method '*.The_connection_to_et
 # No build server may outlive this script, and nobody is there to read a banner.
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false
 export DOTNET_CLI_UI_LANGUAGE=en
+# Compilers and tests end too soon to gain by measuring themselves. And a thread that spins while it waits takes the processor from the servers.
+export DOTNET_TieredPGO=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 
 [[ -z ${HAAGENT_TEST_ETCD:-} ]] || export PATH="$HAAGENT_TEST_ETCD:$PATH"
 
@@ -48,6 +50,7 @@ usage() {
   soak faults [N] [SEED]  synchronous replication on three hosts of one network: N (20) random faults of the leader in each mode, about half an
                         hour for both; needs root
   soak rejoins [N] [SEED]  how long a leader takes to come back as a replica after N (20) random faults; needs root
+  soak copies           a replica of 5 GB by base backup and by pgBackRest: the time, and what a client notices; needs 25 GB in /tmp
   soak switchovers      how long clients wait in a switchover, with and without synchronous replication
   bench footprint       memory, processor time, calls to etcd, answers a second: of an idle cluster of three, with Patroni's beside it
       --ours            without Patroni
@@ -179,7 +182,7 @@ publish() {
   rm -rf "$published"
   for project in HaAgent HaAgent.GuardProgram HaAgent.Ctl; do
     quietly publish "src/$project" --runtime linux-x64 --self-contained -p:PublishAot=true -p:IlcTreatWarningsAsErrors=false \
-      -p:InvariantGlobalization=true -p:DebugType=none -p:StaticWebAssetsEnabled=false \
+      -p:InvariantGlobalization=true -p:DebugType=none -p:StaticWebAssetsEnabled=false -p:RunAnalyzers=false \
       -p:NuGetLockFilePath=obj/publish.lock.json --output "$published" # the compiler is not among the packages of a plain build
   done
   say "published haagent, haagent-guard and haagentctl to artifacts/publish in $(since "$started")"
@@ -534,8 +537,8 @@ check() {
   build
   mkdir -p "$results"
   begin_run
-  # A few histories and each tale once; `test` and `sim` play the many. Programs this short gain nothing by measuring themselves.
-  HAAGENT_SIM_HISTORIES=${HAAGENT_SIM_HISTORIES:-10} HAAGENT_SIM_SEEDS=${HAAGENT_SIM_SEEDS:-1} DOTNET_TieredPGO=0 fast "${fast_tests[@]}" HaAgent.Simulation.Tests
+  # A few histories and each tale once; `test` and `sim` play the many.
+  HAAGENT_SIM_HISTORIES=${HAAGENT_SIM_HISTORIES:-10} HAAGENT_SIM_SEEDS=${HAAGENT_SIM_SEEDS:-1} fast "${fast_tests[@]}" HaAgent.Simulation.Tests
   say "check took $(since "$started")"
   verdict
 }
@@ -728,12 +731,17 @@ main() {
           filter=(-explicit only)
           HAAGENT_FAULTS=${2:-20},${3:-$RANDOM} time_limit=7200 repeat_tier end_to_end --only Rejoins.
           ;;
+        copies)
+          publish
+          filter=(-explicit only)
+          repeat_tier end_to_end --only A_large_replica
+          ;;
         switchovers)
           publish
           filter=(-explicit only)
           repeat_tier end_to_end --only A_switchover_with_synchronous_replication
           ;;
-        *) die "soak takes 'renewals', 'guard', 'faults', 'rejoins' or 'switchovers', not '$1'." ;;
+        *) die "soak takes 'renewals', 'guard', 'faults', 'rejoins', 'copies' or 'switchovers', not '$1'." ;;
       esac
       ;;
     sim) sim "$@" ;;

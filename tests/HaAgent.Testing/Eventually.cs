@@ -12,6 +12,7 @@ namespace HaAgent.Testing;
 public static class Eventually
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     /// <summary>Waits until <paramref name="condition"/> holds.</summary>
@@ -42,6 +43,7 @@ public static class Eventually
         while (true)
         {
             stop.ThrowIfCancellationRequested();
+            var asked = Clock.GetTimestamp();
             try
             {
                 if (await attempt().ConfigureAwait(false) is { } result)
@@ -61,7 +63,9 @@ public static class Eventually
                 throw new TimeoutException($"Waited {within.TotalSeconds:0.#} s in vain: {what}{obstacle}.");
             }
 
-            await Task.Delay(Pause, Clock, stop).ConfigureAwait(false);
+            // A question that logs in to PostgreSQL is expensive. Asked without rest, it takes the processors from what it waits for.
+            var rest = Math.Clamp(3 * Clock.GetElapsedTime(asked).Ticks, Pause.Ticks, LongestPause.Ticks);
+            await Task.Delay(TimeSpan.FromTicks(rest), Clock, stop).ConfigureAwait(false);
         }
     }
 
