@@ -34,10 +34,8 @@ public class Acknowledged_rows : ClusterTest, IAsyncLifetime
         });
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
-        var random = new Random(Wanted[1]);
-        for (var round = 1; round <= Wanted[0]; round++)
+        foreach (var fault in LeaderFault.Draw(LeaderFault.All, count: Wanted[0], seed: Wanted[1]))
         {
-            var fault = LeaderFault.All[random.Next(LeaderFault.All.Count)];
             await PlayAsync(fault, mode, writer);
         }
 

@@ -23,6 +23,13 @@ internal sealed record LeaderFault(string Name, Func<Scene, Task> Begin, Func<Sc
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
+    /// <summary>In random order, and each of them once before any comes again.</summary>
+    public static IEnumerable<LeaderFault> Draw(IReadOnlyList<LeaderFault> faults, int count, int seed)
+    {
+        var random = new Random(seed);
+        return Enumerable.Range(0, count).SelectMany(_ => faults.OrderBy(_ => random.Next())).Take(count);
+    }
+
     private static Task AnotherLeadsAsync(Scene scene) => scene.Cluster.WaitForLeaderAsync(Patience, otherThan: scene.Leader);
 
     private static Task NobodyWritesAsync(Scene scene) => Eventually.HoldsAsync("nobody takes writes", Patience, async () => (await scene.Cluster.WritableAsync()).Count == 0);

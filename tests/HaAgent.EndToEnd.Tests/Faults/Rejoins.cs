@@ -28,11 +28,9 @@ public class Rejoins : ClusterTest, IAsyncLifetime
         _network = await TestNetwork.CreateAsync(["a", "b", "c"]);
         await StartAsync(new ClusterOptions { Network = _network, EtcdMembers = 3, VolumeMebibytes = 800 });
         await using var writer = Cluster.StartWriter(Pace);
-        var random = new Random(Acknowledged_rows.Wanted[1]);
-        for (var round = 1; round <= Acknowledged_rows.Wanted[0]; round++)
+        foreach (var fault in LeaderFault.Draw(Faults, count: Acknowledged_rows.Wanted[0], seed: Acknowledged_rows.Wanted[1]))
         {
             await writer.NextAcknowledgementAsync(Patience);
-            var fault = Faults[random.Next(Faults.Length)];
             var scene = new Scene(Cluster, _network, await Cluster.WaitForLeaderAsync(Soon));
             await fault.Begin(scene);
             await fault.Until(scene);
