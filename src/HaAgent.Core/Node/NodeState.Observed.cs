@@ -12,8 +12,7 @@ public sealed partial record NodeState
     /// <param name="v">With this state.</param>
     private NodeState AfterReadings(NodeView v)
     {
-        var state = AfterDirectory(v).AfterServer(v).AfterWal(v).AfterStream(v).AfterStandbys(v);
-        state = state with { Wal = v.Running() && !v.IsPrimary() ? WalMovement.After(Wal, v.Sql()?.AskedAt ?? v.At, v.Position(), v.Settings.LoopWait) : null };
+        var state = AfterDirectory(v).AfterServer(v).AfterWal(v).AfterStream(v).AfterStandbys(v).AfterMovement(v);
         state = state.AfterPause(v with { State = state }).AfterRemote(v);
         state = state.AfterPicture(v with { State = state }).AfterClaim(v.Cluster);
         state = state with { Store = state.Store.Seen(isKnown: v.Cluster?.Find(v.Self) is not null, Store.ShortTimes.After(v.Cluster, v.Settings, v.Self, v.At), v.At) };
@@ -114,6 +113,14 @@ public sealed partial record NodeState
             Lineage = isStuck ? Lineage.GotStuck(v.At, v.Sql()?.Replayed ?? default, patience: v.Settings.LoopWait + v.Settings.RetryTimeout) : Lineage.GotOn(),
             Starvation = Starvation.After(Starvation, v.At, v.Position(), offered),
         };
+    }
+
+    /// <summary>A remote primary publishes no timeline. So only arriving WAL tells that the server at its address is another one than at the last comparison.</summary>
+    private NodeState AfterMovement(NodeView v)
+    {
+        var wal = v.Running() && !v.IsPrimary() ? WalMovement.After(Wal, v.Sql()?.AskedAt ?? v.At, v.Position(), v.Settings.LoopWait) : null;
+        var followsRemote = v.Settings.Standby is not null && wal is { HasMoved: true } && wal != Wal && v.Sql() is { ReplicationState: "streaming" };
+        return this with { Wal = wal, Lineage = followsRemote ? Lineage.Reopened() : Lineage };
     }
 
     /// <summary>It streams again, and replays nothing of it: PostgreSQL takes WAL of another timeline of the same number, and breaks off each time.</summary>

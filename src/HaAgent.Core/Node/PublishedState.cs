@@ -70,8 +70,8 @@ public static class PublishedState
         : PostgresState.Running;
 
     /// <summary>A former primary gets no readers before it streams from its successor, or was compared with it.</summary>
-    private static bool MayHoldLostRows(NodeView v) =>
-        v.State.Lineage is { State: RewindState.CheckDue, WroteOn.IsKnown: true } && v.LeaderIsRunningPrimary() && !v.Paused();
+    internal static bool MayHoldLostRows(NodeView v) =>
+        v.State.Lineage is { State: RewindState.CheckDue, MayHaveOwnRows: true } && v.LeaderIsRunningPrimary() && !v.Paused();
 
     private static PostgresState WhileStopped(NodeView v) =>
         v.State.Server.StartFailed is not null ? PostgresState.StartFailed

@@ -31,6 +31,9 @@ public sealed record Lineage
     /// </summary>
     public Timeline WroteOn { get; private init; }
 
+    /// <summary>It was a primary, and nothing has shown yet that its successor has all that it wrote.</summary>
+    public bool MayHaveOwnRows { get; private init; }
+
     /// <summary>Since when this replica has not been streaming from a leader that runs on a newer timeline; null: it does, or there is none.</summary>
     public Instant? NotStreamingSince { get; private init; }
 
@@ -50,23 +53,25 @@ public sealed record Lineage
     internal Lineage Broken() => this with { State = RewindState.Failed, HasTwin = false, WasProven = IsProven };
 
     /// <summary>The data directory was copied from another member.</summary>
-    internal Lineage Copied() => this with { State = RewindState.Idle, WroteOn = default };
+    internal Lineage Copied() => this with { State = RewindState.Idle, WroteOn = default, MayHaveOwnRows = false };
 
     /// <summary>The data directory was removed.</summary>
     internal Lineage Removed() => this with { State = RewindState.Idle, Judged = default };
 
     /// <summary>The server is primary, on this timeline.</summary>
-    internal Lineage Writes(Timeline on) => this with { WroteOn = on };
+    internal Lineage Writes(Timeline on) => this with { WroteOn = on, MayHaveOwnRows = true };
 
     /// <summary>The server takes its WAL from another. So what failed before may have been no fault of its history: it is to be found out anew.</summary>
     /// <param name="shared">The leader and its timeline, if the server has got onto that one; else null.</param>
     /// <remarks>PostgreSQL says "streaming" also while it only tries to. So a proof stands until the server follows a history that it was not compared with.</remarks>
     internal Lineage Streams((NodeName Leader, Timeline Number)? shared)
     {
-        var isOpen = !(State == RewindState.Failed && HasTwin)
-            && (IsProven ? shared is { } now && now != (Judged.Leader, Judged.Published) : State == RewindState.Failed);
-        return this with { WroteOn = default, State = isOpen ? RewindState.CheckDue : State };
+        var isOpen = !IsProven || (shared is { } now && now != (Judged.Leader, Judged.Published));
+        return (isOpen ? Reopened() : this) with { WroteOn = default, MayHaveOwnRows = MayHaveOwnRows && shared is null };
     }
+
+    /// <summary>The server follows although it was taken for diverged: that is to be found out anew. Not with a twin timeline, which PostgreSQL does not notice.</summary>
+    internal Lineage Reopened() => State == RewindState.Needed || (State == RewindState.Failed && !HasTwin) ? InDoubt() : this;
 
     /// <summary>It does not get to stream although its leader runs.</summary>
     /// <param name="patience">After so long the history is looked at again, whatever the server says of itself.</param>
@@ -102,11 +107,11 @@ public sealed record Lineage
     {
         null => this with { Judged = judged, State = RewindState.Failed, HasTwin = true },
         true => this with { Judged = judged, State = RewindState.Needed },
-        false => this with { Judged = judged, State = RewindState.Idle, Shares = (judged.Leader, judged.Found) },
+        false => this with { Judged = judged, State = RewindState.Idle, Shares = (judged.Leader, judged.Found), MayHaveOwnRows = false },
     };
 
     /// <summary>pg_rewind was run, or found nothing to do.</summary>
-    internal Lineage Rewound(bool isChanged) => this with { State = RewindState.Done, WroteOn = isChanged ? default : WroteOn };
+    internal Lineage Rewound(bool isChanged) => this with { State = RewindState.Done, WroteOn = isChanged ? default : WroteOn, MayHaveOwnRows = false };
 }
 
 /// <param name="Found">The timeline that the leader itself told.</param>

@@ -23,6 +23,7 @@ internal static class Trouble
                 ? string.Create(CultureInfo.InvariantCulture, $"no copy of the cluster could be made in {count} {(count == 1 ? "try" : "tries")}: {LogSays}")
             : isDown && server.RepairFailedAt is not null && v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed
                 ? $"its data could not yet be brought back to the history of the leader: {LogSays}"
+            : server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(v) ? $"it was a primary, and its history cannot be compared with the leader's: {LogSays}"
             : isDown && server.StartFailed is not null ? $"PostgreSQL does not start: {LogSays}"
             : v.State.Starvation is { } starved && v.At >= starved.Since + v.Settings.Ttl && v.Sql() is not { ReplicationState: "streaming" }
                 ? $"no WAL has arrived after {starved.Position}: the log of its PostgreSQL says why. If that WAL was removed, haagentctl reinit makes a new copy"

@@ -51,6 +51,15 @@ public class What_a_member_cannot_mend
     }
 
     [Fact]
+    public void Includes_rows_of_a_former_primary_that_only_tries_to_stream()
+    {
+        var former = new Lineage().Writes(new(1));
+        Assert.True(former.Streams(shared: null).MayHaveOwnRows);
+        Assert.False(former.Streams((new("a"), new(2))).MayHaveOwnRows);
+        Assert.False(former.Compared(new(new("a"), new(2), new(2)), hasLeft: false).MayHaveOwnRows);
+    }
+
+    [Fact]
     public void Is_tried_again_after_a_wait_that_doubles_up_to_ten_minutes()
     {
         var waits = Enumerable.Range(1, 9).Select(count => NewCopy.NextAt(Failing(count)) - Given.Now);

@@ -58,5 +58,17 @@ public class A_cluster_that_has_become_a_standby
         Assert.NotNull(After.Readings(Given.Replica().LeadBy("c").State(_ => free)).FormerRemote); // c may be lost before its promotion
     }
 
+    /// <summary>For a while the address of the remote primary has led to an old one.</summary>
+    [Fact]
+    public void Compares_a_diverged_member_again_when_WAL_arrives_there()
+    {
+        var left = After.Readings(Given.Replica().OfStandbyCluster()).With(new() { Rewind = RewindState.Needed });
+        Assert.Equal((RewindState.Needed, RewindState.CheckDue), (Later(arrived: 0), Later(arrived: 100)));
+
+        RewindState Later(ulong arrived) => After.Readings(Given.Replica().OfStandbyCluster()
+            .With(v => v with { At = v.At + v.Settings.LoopWait }).Running(inRecovery: true, Given.Here.Value + arrived)
+            .With(v => v with { State = left, Postgres = v.Postgres with { Sql = v.Sql()! with { AskedAt = v.At, ReplicationState = "streaming" } } })).Lineage.State;
+    }
+
     private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).LeadBy("a");
 }
