@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net.Sockets;
 
 namespace HaAgent.Rest.Http;
 
@@ -12,8 +13,18 @@ internal sealed class HalfClosedReader(PipeReader input) : PipeReader
     /// <summary>How much was left when the end was kept back last: nobody took anything since, so more is wanted than there is.</summary>
     private long _left;
 
-    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-        KeepBack(await input.ReadAsync(cancellationToken).ConfigureAwait(false));
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            return KeepBack(await input.ReadAsync(cancellationToken).ConfigureAwait(false));
+        }
+        catch (SocketException e)
+        {
+            // The client's host is gone. Kestrel takes only an IOException for that, and would log a stack trace.
+            throw new IOException(e.Message, e);
+        }
+    }
 
     public override bool TryRead(out ReadResult result)
     {
