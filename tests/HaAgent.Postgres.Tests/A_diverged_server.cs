@@ -171,6 +171,27 @@ public class A_diverged_server
         Assert.Equal("shared", await a.AskAsync("SELECT string_agg(x, ',') FROM t"));
     }
 
+    /// <summary>A primary that is lost right after a switch to the next WAL file has not sent all the padding. Old WAL of a recycled file lies there.</summary>
+    [Fact]
+    public async Task Is_not_told_by_the_unused_end_of_a_WAL_file()
+    {
+        await using var a = await TestServer.PrimaryAsync();
+        await a.StopAsync();
+        await a.StartAsync(asPrimary: false);
+        await PromoteAsync(a);
+        await using var b = await a.ReplicaAsync("b");
+        await ShareARowAsync(a, b);
+        var file = (await a.AskAsync("SELECT pg_walfile_name(pg_switch_wal())"))!;
+        var end = (await a.ProbeAsync()).Flushed;
+        await Eventually.HoldsAsync("b has the whole file", TestServer.Soon, async () => await b.ProbeAsync() is var sql && sql.Received >= end && sql.Replayed >= end, TestServer.Stop);
+        using (var wal = File.OpenHandle(Path.Combine(b.Options.DataDirectory, "pg_wal", file), access: FileAccess.Write))
+        {
+            RandomAccess.Write(wal, "old WAL"u8, RandomAccess.GetLength(wal) - 100);
+        }
+
+        Assert.True((await b.Server.CompareAsync(a.Upstream, TestServer.Stop)).IsSameTimeline);
+    }
+
     [Fact]
     public async Task Cannot_be_compared_or_rewound_while_the_leader_is_away()
     {

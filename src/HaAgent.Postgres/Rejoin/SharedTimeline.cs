@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Globalization;
 using HaAgent.Core.Cluster;
@@ -22,6 +23,9 @@ internal static class SharedTimeline
 
     /// <summary>Of the first page of a file; the header of others is shorter.</summary>
     private const int LongestPageHeader = 40;
+
+    /// <summary>The offset of <c>xlp_pageaddr</c> in a page.</summary>
+    private const int PositionInHeader = 8;
 
     /// <summary>The first record of a timeline has at least so many bytes. The time of the promotion is among them, and in its checksum.</summary>
     private const int FirstRecord = 48;
@@ -93,6 +97,13 @@ internal static class SharedTimeline
 
         var ours = new byte[length];
         using var handle = File.OpenHandle(path);
-        return RandomAccess.Read(handle, ours, offset) == length ? ours.AsSpan().SequenceEqual(theirs) : null;
+        return RandomAccess.Read(handle, ours, offset) == length ? ours.AsSpan().SequenceEqual(theirs) || (IsPadding(ours, from) && IsPadding(theirs, from)) : null;
     }
+
+    /// <summary>
+    /// After a switch to the next file, the rest of a file counts as replayed, whether it has arrived or not. Old WAL may lie there. A page that is in use
+    /// has its own position in its header.
+    /// </summary>
+    private static bool IsPadding(byte[] page, Lsn at) =>
+        page.Length == PageSize && at.Value % PageSize == 0 && BinaryPrimitives.ReadUInt64LittleEndian(page.AsSpan(PositionInHeader)) != at.Value;
 }
