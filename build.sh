@@ -197,9 +197,19 @@ is_published() {
 
 # --- a run: everything started in it can be found again, and is gone at its end ----------------------------------------
 
+# With $in_memory: a file system in memory, if there is one with 4 GiB of room that lets programs run. It is for tests that measure no time, and that
+# would spend most of theirs waiting for the disk.
+place_for_run() {
+  if [[ -n ${in_memory:-} && -w /dev/shm ]] && ! grep -q ' /dev/shm .*noexec' /proc/mounts && (($(df --output=avail -k /dev/shm | tail -n 1) > 4194304)); then
+    say /dev/shm
+  else
+    say /tmp
+  fi
+}
+
 begin_run() {
   run_id="$BASHPID-$(date +%s)"
-  run_folder=$(mktemp -d /tmp/haagent-XXXXXX)
+  run_folder=$(mktemp -d "$(place_for_run)/haagent-XXXXXX")
   chmod 1777 "$run_folder"
   export HAAGENT_TEST_RUN=$run_id HAAGENT_TEST_ROOT=$run_folder
   shared_memory_before=$(unused_shared_memory)
@@ -442,7 +452,7 @@ verdict() {
 # Four classes at a time for each processor, as many only wait.
 fast() { parallel=collections lanes=4x tier_side_by_side fast "$@"; }
 
-integration() { tier_side_by_side integration "${integration_tests[@]}"; }
+integration() { in_memory=yes tier_side_by_side integration "${integration_tests[@]}"; }
 
 newest_etcd() {
   unpack_newest_etcd || die 'the newest etcd that Debian has cannot be had, or does not run here.'
@@ -690,7 +700,7 @@ main() {
       build
       publish
       mkdir -p "$results"
-      begin_run
+      in_memory=yes begin_run
       (($#)) || set -- 13 14 15 16 17 18
       local major
       for major in "$@"; do
