@@ -100,12 +100,13 @@ public sealed class A_call_of_etcd
     private sealed class Server(Func<HttpRequestMessage, HttpResponseMessage>? answer, TimeProvider? clock = null) : HttpMessageHandler
     {
         private GrpcNetChannel? _channel;
+        private CancellationToken _unanswered;
 
         public GrpcNetChannel Channel => _channel ??= new(new("http://etcd:2379"), this, clock ?? TimeProvider.System);
 
         public List<HttpRequestMessage> Asked { get; } = [];
 
-        public bool WasGivenUp { get; private set; }
+        public bool WasGivenUp => _unanswered.IsCancellationRequested;
 
         public Task<GrpcReply<RangeResponse>> AskAsync(GrpcCall call) =>
             Channel.UnaryAsync(EtcdMethods.Range, new(), call, TestAgent.Stop);
@@ -115,7 +116,7 @@ public sealed class A_call_of_etcd
             Asked.Add(request);
             if (answer is null)
             {
-                using var ended = cancellationToken.Register(() => WasGivenUp = true);
+                _unanswered = cancellationToken;
                 await Task.Delay(Timeout.Infinite, cancellationToken);
             }
 
