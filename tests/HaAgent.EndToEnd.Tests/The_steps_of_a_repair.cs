@@ -31,16 +31,27 @@ public class The_steps_of_a_repair : ClusterTest
         var successor = await DivergeAsync(old);
 
         old.Start();
-        await Eventually.HoldsAsync($"{old.Name} is called diverged, and was never called healthy", Patience, async () =>
+        await Eventually.HoldsAsync($"{old.Name} says what is wrong, and was never called healthy", Patience, async () =>
         {
             Assert.NotEqual(200, await old.Rest.CheckAsync("/replica"));
-            return (string?)(await old.Rest.StatusAsync())?["state"] == "diverged";
+            return await old.Rest.StatusAsync() is { } status && (string?)status["state"] is "diverged" or "start failed" && status.ToJsonString().Contains(trouble, StringComparison.Ordinal);
         });
-        await Eventually.HoldsAsync("list, status and metrics say so", Patience, async () =>
+        await Eventually.HoldsAsync("list and metrics say so", Patience, async () =>
             (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(trouble, StringComparison.Ordinal)
-            && (await old.Rest.GetAsync("/patroni")).Body.Contains(trouble, StringComparison.Ordinal)
             && (await old.Rest.GetAsync("/metrics")).Body.Split('\n').Any(line => line.StartsWith("haagent_in_trouble", StringComparison.Ordinal) && line.EndsWith(" 1", StringComparison.Ordinal)));
-        await Eventually.HoldsAsync("an operator can still read the rows", Patience, async () => await old.QueryAsync("SELECT what FROM private") == "only here");
+        if (usesRewind)
+        {
+            // The recovery before the rewind has left a checkpoint behind the fork. Once PostgreSQL knows of the new timeline, it refuses to start from that.
+            await Eventually.HoldsAsync("it has fetched the new history", Patience, () => File.Exists(Path.Combine(old.DataDirectory, "pg_wal", "00000002.history")));
+            await old.StopAsync(Patience);
+            old.Start();
+            await Eventually.HoldsAsync("it says so again, although PostgreSQL does not start", Patience, async () =>
+                await old.Rest.StatusAsync() is { } status && (string?)status["state"] == "start failed" && status.ToJsonString().Contains(trouble, StringComparison.Ordinal));
+        }
+        else
+        {
+            Assert.Equal("only here", await old.QueryAsync("SELECT what FROM private"));
+        }
 
         Assert.Equal(200, (await successor.Rest.PatchConfigAsync(new() { ["postgresql"] = new JsonObject { [setting] = true } })).Code);
         await Cluster.WaitUntilStreamingAsync(old, Patience);
