@@ -11,8 +11,9 @@ namespace HaAgent.Testing;
 /// </remarks>
 public static class Ports
 {
-    private const int First = 20000;
-    private const int Last = 31999;
+    /// <summary>Each user has a folder of leases. Tests that have given up root's rights run beside those that have not, so they get other ports.</summary>
+    private static readonly int First = Environment.UserName == "root" ? 20000 : 26000;
+    private static readonly int Last = First + 5999;
 
     private static readonly string LeaseFolder =
         Path.Combine(Path.GetTempPath(), $"haagent-ports-{Environment.UserName}");
