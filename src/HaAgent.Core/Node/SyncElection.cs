@@ -21,6 +21,9 @@ internal static class SyncElection
     /// <summary>It does not lead, so nobody has to wait for it. Only its word that it is a primary counts (S1).</summary>
     public static bool MayLackCommits(NodeView v, NodeName name) => IsBinding(v) && v.Cluster is { Sync: { Quorum: 0 } sync } && !IsNamed(sync, name);
 
+    /// <summary>It wrote <c>/sync</c>, and nobody was seen to lead after it. If somebody was, it may have more because it was that one's replica.</summary>
+    public static bool IsLostLeader(NodeView v, NodeName name) => IsBinding(v) && v.Cluster?.Sync.Leader == name && (v.State.Store.Loss?.Leader ?? name) == name;
+
     /// <summary>
     /// How many more members of <c>/sync</c> must say that they are not ahead of this node. Any that many of them have one among them that has a given commit.
     /// </summary>

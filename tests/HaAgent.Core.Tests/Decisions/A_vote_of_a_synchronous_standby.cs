@@ -42,6 +42,15 @@ public class A_vote_of_a_synchronous_standby
         HasAll(Election(2, Here).Loss(leader: lastLeader).SaysNothing("c").State(s => s.With(new() { WroteOn = new(wroteOn) }))
             .Store(c => c with { Timelines = c.Timelines with { Highest = new(highest) } })));
 
+    /// <summary><c>/sync</c> names <c>a</c> as the leader, and <c>a</c> is a replica with more WAL now.</summary>
+    [Fact]
+    public void Does_not_pass_over_a_former_leader_that_has_followed_a_later_one()
+    {
+        static Given After(string lost) => Election(1, Here).Loss(leader: lost).Says("a", Here + 1).Says("c", Here);
+        After(lost: "a").MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
+        After(lost: "c").MustDecide<Decision.Wait>(ReasonId.AnotherIsAhead);
+    }
+
     private static bool HasAll(Given election) => SyncElection.VotesMissing(election) == 0;
 
     private static Given Election(uint timeline, ulong position, Func<SqlReading.Answered, SqlReading.Answered>? change = null) =>
