@@ -25,8 +25,8 @@ internal sealed class JobRunner(
     /// <summary>Raised on the pump when a phase, a permit or the end is to be looked at.</summary>
     public event Action? Changed;
 
-    /// <summary>Raised on the pump when a job has ended, before <see cref="Changed"/>.</summary>
-    public event Action<JobSpec, JobResult>? Ended;
+    /// <summary>Raised on the pump when a job has ended, with the time that it took, before <see cref="Changed"/>.</summary>
+    public event Action<JobSpec, JobResult, TimeSpan>? Ended;
 
     /// <summary>Raised on the pump immediately before a promotion is issued or a start as primary is begun.</summary>
     public event Action<JobSpec>? AboutToBecomeWritable;
@@ -79,7 +79,7 @@ internal sealed class JobRunner(
         _cancel!.Dispose(); // set together with Current
         _cancel = null;
         Report(spec, result, took);
-        Ended?.Invoke(spec, result);
+        Ended?.Invoke(spec, result, took);
         Changed?.Invoke();
     }
 

@@ -241,9 +241,9 @@ public sealed class Agent : IDisposable
 
     private TimeSpan LoopWait => (_cycle.LastView?.Settings ?? _parts.Settings.Current).LoopWait;
 
-    private void OnJobEnded(JobSpec spec, JobResult result)
+    private void OnJobEnded(JobSpec spec, JobResult result, TimeSpan took)
     {
-        _node.Apply(new JobEnded(spec, result, _parts.Settings.Current, Now));
+        _node.Apply(new JobEnded(spec, result, _parts.Settings.Current, Now, took));
         _parts.Postgres.ProbeSoon();
     }
 

@@ -10,11 +10,14 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 internal static class NewCopy
 {
+    /// <summary>A source that is left alone ten times as long as it was used has rest enough.</summary>
+    private const int RestPerTry = 10;
+
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// When the next one may begin. Each that fails may have cost the source a whole copy, so the wait doubles, up to ten minutes. A new leader is tried after
-    /// one <c>loop_wait</c>. Null: at once.
+    /// When the next one may begin. Each that fails may have cost the source a whole copy, so the wait doubles, up to ten minutes. A try that
+    /// failed at once has cost nothing, and is repeated soon. A new leader is tried after one <c>loop_wait</c>. Null: at once.
     /// </summary>
     public static Instant? NextAt(NodeView v)
     {
@@ -24,9 +27,10 @@ internal static class NewCopy
         }
 
         var (wait, copies) = (v.Settings.LoopWait, v.State.Server.FailedCopies);
-        for (var failed = copies.Leader == v.LeaderName() ? copies.Count : 0; failed > 1 && wait < LongestWait; failed--)
+        var longest = TimeSpan.FromTicks(Math.Min(copies.Took.Ticks * RestPerTry, LongestWait.Ticks));
+        for (var failed = copies.Leader == v.LeaderName() ? copies.Count : 0; failed > 1 && wait < longest; failed--)
         {
-            wait = TimeSpan.FromTicks(Math.Min(wait.Ticks * 2, LongestWait.Ticks));
+            wait = TimeSpan.FromTicks(Math.Min(wait.Ticks * 2, longest.Ticks));
         }
 
         return failedAt + wait;

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Server;
 public sealed record AboutToBecomeWritable(JobSpec Job) : NodeEvent;
 
 /// <param name="Settings">In force at its end.</param>
-public sealed record JobEnded(JobSpec Job, JobResult Result, HaSettings Settings, Instant At) : NodeEvent;
+public sealed record JobEnded(JobSpec Job, JobResult Result, HaSettings Settings, Instant At, TimeSpan Took = default) : NodeEvent;
 
 /// <summary>A ladder that makes the server unable to write is under way.</summary>
 /// <param name="TookTooLongToStart">That is why: its start counts as failed.</param>

@@ -66,6 +66,12 @@ public class What_a_member_cannot_mend
         Assert.Equal([10, 20, 40, 80, 160, 320, 600, 600, 600], waits.Select(wait => wait!.Value.TotalSeconds)); // there was a failure
     }
 
+    [Theory]
+    [InlineData(0, 10)]
+    [InlineData(5, 50)]
+    public void Is_tried_soon_when_the_last_try_has_cost_little(int tookSeconds, int waitSeconds) =>
+        Assert.Equal(Given.Now + TimeSpan.FromSeconds(waitSeconds), NewCopy.NextAt(Failing(7, tookSeconds)));
+
     [Fact]
     public void Is_tried_soon_when_another_leads() =>
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(10), NewCopy.NextAt(Given.Of(Failing(7)).LeadBy("c")));
@@ -78,11 +84,11 @@ public class What_a_member_cannot_mend
         Assert.Equal(0, state.After(Ended(new JobResult.Started(StartOutcome.Running, ""))).Server.FailedCopies.Count);
         Assert.Equal(3, state.After(Ended(new JobResult.Cancelled())).Server.FailedCopies.Count);
         var again = Given.EmptyDirectory().State(_ => After.Readings(Given.EmptyDirectory())).Build().State;
-        Assert.Equal((2, new NodeName("a")), again.After(Ended(new JobResult.Failed("why"))).After(Ended(new JobResult.Failed("why"))).Server.FailedCopies);
+        Assert.Equal((2, new NodeName("a"), TimeSpan.FromSeconds(3)), again.After(Ended(new JobResult.Failed("why"))).After(Ended(new JobResult.Failed("why"))).Server.FailedCopies);
     }
 
-    private static NodeView Failing(int count) =>
-        Given.EmptyDirectory().State(s => s.With(new() { RepairFailedAt = Given.Now, FailedCopies = (count, new("a")) }));
+    private static NodeView Failing(int count, int afterSeconds = 3600) =>
+        Given.EmptyDirectory().State(s => s.With(new() { RepairFailedAt = Given.Now, FailedCopies = (count, new("a"), TimeSpan.FromSeconds(afterSeconds)) }));
 
-    private static JobEnded Ended(JobResult result) => new(Copy, result, Given.EmptyDirectory().Build().Settings, Given.Now);
+    private static JobEnded Ended(JobResult result) => new(Copy, result, Given.EmptyDirectory().Build().Settings, Given.Now, TimeSpan.FromSeconds(3));
 }

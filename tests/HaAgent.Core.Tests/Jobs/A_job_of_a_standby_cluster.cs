@@ -27,7 +27,7 @@ public class A_job_of_a_standby_cluster
             Order = () => new GuardOrder.Disarm(),
         };
         JobResult? ended = null;
-        runner.Ended += (_, result) => ended = result;
+        runner.Ended += (_, result, _) => ended = result;
 
         time.Run(TimeSpan.FromSeconds(1), () => runner.Start(job));
 
