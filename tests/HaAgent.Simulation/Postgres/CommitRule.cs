@@ -44,11 +44,12 @@ internal sealed class CommitRule(ServerRun run)
         Names = run.Server.Directory.CommitNames;
         Standbys = SyncStandbys.Parse(Names);
         run.Server.World.Journal.Write($"pg {run.Server.Name}", $"reads synchronous_standby_names = '{Names}'");
-        var standbys = Standbys;
         TellCheckpointer();
         foreach (var stream in run.Senders.Streams)
         {
-            Tell(() => stream.Rule = standbys);
+            var after = _chance.Milliseconds(0, 50);
+            stream.Reload(Standbys, after);
+            run.Later(after, run.Commits.CheckWaiting);
         }
     }
 
@@ -66,10 +67,4 @@ internal sealed class CommitRule(ServerRun run)
             });
         }
     }
-
-    private void Tell(Action process) => run.Later(_chance.Milliseconds(0, 50), () =>
-    {
-        process();
-        run.Commits.CheckWaiting();
-    });
 }

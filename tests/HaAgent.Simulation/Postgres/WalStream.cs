@@ -20,6 +20,7 @@ internal sealed class WalStream
     private bool _receiverOpen = true;
     private Lsn _arrived;
     private TimeSpan _heard;
+    private (SyncStandbys Old, SyncStandbys New, TimeSpan SignalledAt) _rule;
 
     public WalStream(ServerRun sender, ServerRun receiver, Lsn from)
     {
@@ -29,7 +30,7 @@ internal sealed class WalStream
         _heard = World.Time.Now;
         _arrived = from;
         Flushed = from;
-        Rule = sender.Rule.Standbys;
+        _rule = (sender.Rule.Standbys, sender.Rule.Standbys, TimeSpan.Zero);
         Pid = sender.Server.History.NewPid();
         World.Time.After(LookEvery, Look);
     }
@@ -48,10 +49,14 @@ internal sealed class WalStream
     public SimSlot? Slot { get; set; }
 
     /// <summary><c>synchronous_standby_names</c>, as the walsender has read it last.</summary>
-    public SyncStandbys Rule { get; set; }
+    /// <remarks>One that stood still when the signal came reads its files before it hears its standby again, as PostgreSQL's <c>WalSndLoop</c> does.</remarks>
+    public SyncStandbys Rule => World.Time.Now >= _rule.SignalledAt ? _rule.New : _rule.Old;
 
     /// <summary>Its place among those names, which all other walsenders see.</summary>
     public int Priority => Rule.Priority(Name);
+
+    /// <summary>The postmaster's signal to read the files again reaches the walsender after that time.</summary>
+    public void Reload(SyncStandbys names, TimeSpan after) => _rule = (Rule, names, World.Time.Now + after);
 
     private SimWorld World => _receiver.Server.World;
 
