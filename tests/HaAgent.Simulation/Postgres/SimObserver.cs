@@ -127,7 +127,8 @@ internal sealed class SimObserver
         await disk.ConfigureAwait(false);
     }
 
-    private async Task LookAtDiskAsync()
+    /// <summary>Posts what the data directory is now, or that its disk does not answer.</summary>
+    public async Task LookAtDiskAsync()
     {
         if (_side.Server.Faults.DiskHangs)
         {

@@ -174,7 +174,13 @@ internal sealed class SimPostgres : IPostgresServer
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => SeenAsync(_rejoin.PrepareRewindAsync(stop));
 
-    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop) => SeenAsync(_rejoin.RewindAsync(leader, stop));
+    /// <remarks>As in the product, the reading that calls the directory half rewound is replaced before the job ends.</remarks>
+    public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop)
+    {
+        var result = await SeenAsync(_rejoin.RewindAsync(leader, stop)).ConfigureAwait(false);
+        await _observer.LookAtDiskAsync().ConfigureAwait(false);
+        return result;
+    }
 
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken stop) =>
         StepAsync(() => _creation.DiscardAsync(reason));
