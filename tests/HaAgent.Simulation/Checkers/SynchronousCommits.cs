@@ -84,6 +84,7 @@ internal sealed class SynchronousCommits
 
     public void BecameWritable(SimNode node)
     {
+        _lastPrimary = _cluster.Leader == node.Name ? node.Name : _lastPrimary;
         if (IsExcused || _cluster.Nodes.Any(other => other.Server.Directory.CameBack))
         {
             _promised.Forget(); // or a volume came back with old data: a disk that forgets what it has confirmed is out of any protection
@@ -94,8 +95,6 @@ internal sealed class SynchronousCommits
         {
             return; // it has no right to be writable: that is for others to judge
         }
-
-        _lastPrimary = node.Name;
 
         // Where nobody has it any more, all directories that had it are lost: more than one standby was to outlive.
         _promised.BecamePrimary(node.Name, commit => node.Server.Contains(_acks[(int)commit.Id]) || !_cluster.Nodes.Any(other => other.Server.Contains(_acks[(int)commit.Id])));
