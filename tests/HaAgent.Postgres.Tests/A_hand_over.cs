@@ -12,8 +12,7 @@ public class A_hand_over
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
-        await Eventually.HoldsAsync("b streams", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+        await SendsAsync(a);
         await a.AskAsync("CREATE TABLE t()"); // or the switch record of the base backup would come right before
         await a.StopAsync();
 
@@ -33,8 +32,7 @@ public class A_hand_over
             configuration["postgresql"]!["parameters"]!["archive_command"] = "true";
         });
         await using var b = await a.ReplicaAsync("b");
-        await Eventually.HoldsAsync("b streams", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+        await SendsAsync(a);
         await a.AskAsync("CREATE TABLE t()");
         await a.StopAsync();
 
@@ -81,8 +79,7 @@ public class A_hand_over
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
-        await Eventually.HoldsAsync("b streams", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+        await SendsAsync(a);
         var receiver = LinuxProcesses.WorkingBelow(b.Options.DataDirectory).Single(p => p.Title.Contains("walreceiver", StringComparison.Ordinal)).Pid;
         LinuxProcesses.Send(receiver, Signal.Stop);
         try
@@ -101,4 +98,8 @@ public class A_hand_over
             LinuxProcesses.Send(receiver, Signal.Continue);
         }
     }
+
+    /// <summary>The replica's own word comes too early: it says "streaming" before it has asked for WAL.</summary>
+    private static Task SendsAsync(TestServer primary) => Eventually.HoldsAsync("it sends WAL to its replica", TestServer.Soon, async () =>
+        (await primary.ProbeAsync()).WalSenders.Any(sender => sender.State == "streaming"), TestServer.Stop);
 }
