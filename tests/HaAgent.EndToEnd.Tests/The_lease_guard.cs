@@ -24,7 +24,7 @@ public class The_lease_guard : ClusterTest
         Assert.Equal(key, await Cluster.ReadStoreAsync("leader")); // its lease still held the key
         var successor = await Cluster.WaitForLeaderAsync(Patience, otherThan: old);
         await AssertWritableAsync(successor.Name);
-        Measured.Note("agent frozen: lease left by etcd's count when its PostgreSQL was gone", left, "above 0");
+        Measured.Note("agent frozen: lease left by etcd's count when its PostgreSQL was gone", left, "the key is still there; etcd counts whole seconds");
 
         Send(old.Agent.Pid, Signal.Continue);
         await Cluster.WaitUntilStreamingAsync(old, Patience);
