@@ -444,6 +444,11 @@ tier_side_by_side() {
 
 filter=()
 
+# Once more at the end, which is all that some keep of a long output: the beginning of each failure, and where in the test it was.
+name_failures() {
+  awk 'FNR == 1 { failing = 0 } /\[FAIL\]/ { failing = FNR } failing && (FNR < failing + 12 || /Tests\/.*\.cs\([0-9]/) && shown++ < 60 { print substr($0, 1, 200) }' "$results"/*.log
+}
+
 verdict() {
   say "$passed passed, $failed failed, $skipped skipped"
   ((failed == 0))
@@ -581,6 +586,7 @@ everything() {
   fi
   end_to_end
   collect_tests
+  name_failures
   say "everything took $(since "$started")"
   verdict
 }
