@@ -109,7 +109,7 @@ internal static class Candidates
     /// </summary>
     public static bool Counts(NodeView v, PeerReading reading) =>
         reading.Answer is PeerAnswer.Answered { InRecovery: false }
-        || (!SyncElection.MayLackCommits(v, reading.Name) && !SyncElection.IsLostLeader(v, reading.Name) && (v.Cluster?.Find(reading.Name) is not null || !v.IsLongUnled()));
+        || (!SyncElection.MayLackCommits(v, reading.Name) && !SyncElection.IsLostLeader(v, reading) && (v.Cluster?.Find(reading.Name) is not null || !v.IsLongUnled()));
 
     public static bool IsRival(NodeView v, NodeName name) => Rivals(v).Any(peer => peer.Name == name);
 

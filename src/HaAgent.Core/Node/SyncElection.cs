@@ -21,8 +21,17 @@ internal static class SyncElection
     /// <summary>It does not lead, so nobody has to wait for it. Only its word that it is a primary counts (S1).</summary>
     public static bool MayLackCommits(NodeView v, NodeName name) => IsBinding(v) && v.Cluster is { Sync: { Quorum: 0 } sync } && !IsNamed(sync, name);
 
-    /// <summary>It wrote <c>/sync</c>, and nobody was seen to lead after it. If somebody was, it may have more because it was that one's replica.</summary>
-    public static bool IsLostLeader(NodeView v, NodeName name) => IsBinding(v) && v.Cluster?.Sync.Leader == name && (v.State.Store.Loss?.Leader ?? name) == name;
+    /// <summary>It wrote <c>/sync</c>, and has followed no later leader. If it has, what it has more than this node is that one's WAL.</summary>
+    public static bool IsLostLeader(NodeView v, PeerReading peer) => IsBinding(v) && v.Cluster?.Sync.Leader == peer.Name
+        && ((v.State.Store.Loss?.Leader ?? peer.Name) == peer.Name || (peer.Answer is PeerAnswer.Answered told && told.Timeline < v.Timeline()));
+
+    /// <summary>
+    /// This node is on the timeline of the last leader that was elected, and the other is not. That one never gets this node's vote, however much WAL it has.
+    /// If this node waited for it, nobody might lead. A timeline that was begun by hand gives no such right.
+    /// </summary>
+    public static bool HasMissedLastLeader(NodeView v, PeerReading peer) =>
+        IsBinding(v) && v.Cluster is { Sync.Quorum: > 0 } cluster && cluster.Timelines.Highest == v.Timeline()
+        && peer.Answer is PeerAnswer.Answered { InRecovery: true } told && told.Timeline < v.Timeline() && told.Position > v.Position() && IsNotAhead(v, peer.Name, told);
 
     /// <summary>
     /// How many more members of <c>/sync</c> must say that they are not ahead of this node. Any that many of them have one among them that has a given commit.

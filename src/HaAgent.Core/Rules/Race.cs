@@ -113,7 +113,8 @@ internal static class Race
             v.Self, v.Sql()?.WalPosition ?? default, Replay(v), v.Settings.Tags.FailoverPriority, former,
             v.Settings.CheckTimeline ? v.Cluster?.ClusterTimeline ?? Timeline.Unknown : Timeline.Unknown,
             (name, timeline, position) => AbandonedBranch.Holds(v, name, timeline, position),
-            Candidates.Rivals(v).Select(peer => Candidates.Of(v, peer.Name)).OfType<PeerReading>().Where(reading => Candidates.Counts(v, reading)));
+            Candidates.Rivals(v).Select(peer => Candidates.Of(v, peer.Name)).OfType<PeerReading>()
+                .Where(reading => Candidates.Counts(v, reading) && !SyncElection.HasMissedLastLeader(v, reading)));
     }
 
     /// <summary>Not for longer than a lease: a peer of another kind may yield to this node meanwhile.</summary>

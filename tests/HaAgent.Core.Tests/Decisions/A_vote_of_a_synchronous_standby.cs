@@ -1,3 +1,4 @@
+using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 
@@ -50,6 +51,16 @@ public class A_vote_of_a_synchronous_standby
         After(lost: "a").MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
         After(lost: "c").MustDecide<Decision.Wait>(ReasonId.AnotherIsAhead);
     }
+
+    /// <summary>The leader of timeline 2 was lost before it wrote <c>/sync</c> or its history. Who is on timeline 1 gets no vote from <c>b</c>, so <c>b</c> has to lead.</summary>
+    [Theory]
+    [InlineData("a", "c", 1u, true)]
+    [InlineData("c", "a", 2u, true)]
+    [InlineData("c", "a", 1u, false)] // no leader has taken that number: b was promoted by hand
+    public void Does_not_wait_for_a_longer_branch_of_an_older_timeline(string longer, string lost, uint highest, bool leads) => Assert.Equal(
+        leads,
+        Decider.Decide(Election(2, Here).Loss(leader: lost).SaysNothing(lost).Says(longer, Here + 1)
+            .Store(c => c with { Timelines = c.Timelines with { Highest = new(highest) } })).Decision is Decision.RaceForLease);
 
     private static bool HasAll(Given election) => SyncElection.VotesMissing(election) == 0;
 
