@@ -102,8 +102,7 @@ internal sealed class PgRewind(ServerContext context)
                 return Report(found.Outcome, found.Detail);
             }
 
-            Mark(leader);
-            result = await RunToolAsync(address, stop).ConfigureAwait(false);
+            result = await RunToolAsync(address, beforeFirstRun: () => Mark(leader), stop).ConfigureAwait(false);
         }
         finally
         {
@@ -199,7 +198,7 @@ internal sealed class PgRewind(ServerContext context)
     /// <summary>
     /// Runs the tool again as long as each run misses another WAL file that can be fetched from the archive.
     /// </summary>
-    private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken stop)
+    private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, Action beforeFirstRun, CancellationToken stop)
     {
         var fetched = new HashSet<string>(StringComparer.Ordinal);
         var keys = ConnInfo.To(leader, context.Options.Rewind, context.Configuration.Database, context.Binary.LastVersion);
@@ -211,7 +210,8 @@ internal sealed class PgRewind(ServerContext context)
             environment[name] = value;
         }
 
-        var arguments = Arguments(connection, out var restoresItself);
+        var arguments = Arguments(connection, out var restoresItself); // reads files: if that fails, the data is not yet marked as damaged
+        beforeFirstRun();
         while (true)
         {
             var command = new Command(context.Configuration.Tool("pg_rewind"), arguments) { Environment = environment };
