@@ -173,7 +173,7 @@ public class A_diverged_server
 
     /// <summary>A primary that is lost right after a switch to the next WAL file has not sent all the padding. Old WAL of a recycled file lies there.</summary>
     [Fact]
-    public async Task Is_not_told_by_the_unused_end_of_a_WAL_file()
+    public async Task Is_told_by_the_last_records_of_a_WAL_file_and_not_by_its_unused_end()
     {
         await using var a = await TestServer.PrimaryAsync();
         await a.StopAsync();
@@ -181,15 +181,16 @@ public class A_diverged_server
         await PromoteAsync(a);
         await using var b = await a.ReplicaAsync("b");
         await ShareARowAsync(a, b);
-        var file = (await a.AskAsync("SELECT pg_walfile_name(pg_switch_wal())"))!;
+        var switched = (await a.AskAsync("SELECT file_name || ' ' || file_offset FROM pg_walfile_name_offset(pg_switch_wal())"))!.Split(' ');
         var end = (await a.ProbeAsync()).Flushed;
         await Eventually.HoldsAsync("b has the whole file", TestServer.Soon, async () => await b.ProbeAsync() is var sql && sql.Received >= end && sql.Replayed >= end, TestServer.Stop);
-        using (var wal = File.OpenHandle(Path.Combine(b.Options.DataDirectory, "pg_wal", file), access: FileAccess.Write))
-        {
-            RandomAccess.Write(wal, "old WAL"u8, RandomAccess.GetLength(wal) - 100);
-        }
+        using var wal = File.OpenHandle(Path.Combine(b.Options.DataDirectory, "pg_wal", switched[0]), access: FileAccess.Write, share: FileShare.ReadWrite);
 
+        RandomAccess.Write(wal, "old WAL"u8, RandomAccess.GetLength(wal) - 100);
         Assert.True((await b.Server.CompareAsync(a.Upstream, TestServer.Stop)).IsSameTimeline);
+
+        RandomAccess.Write(wal, "another"u8, long.Parse(switched[1], System.Globalization.CultureInfo.InvariantCulture) - 8);
+        Assert.False((await b.Server.CompareAsync(a.Upstream, TestServer.Stop)).IsSameTimeline);
     }
 
     [Fact]

@@ -97,7 +97,27 @@ internal static class SharedTimeline
 
         var ours = new byte[length];
         using var handle = File.OpenHandle(path);
-        return RandomAccess.Read(handle, ours, offset) == length ? ours.AsSpan().SequenceEqual(theirs) || (IsPadding(ours, from) && IsPadding(theirs, from)) : null;
+        if (RandomAccess.Read(handle, ours, offset) != length)
+        {
+            return null;
+        }
+
+        if (!IsPadding(ours, from) || !IsPadding(theirs, from))
+        {
+            return ours.AsSpan().SequenceEqual(theirs);
+        }
+
+        // Padding proves nothing. The page with the switch record does, and it is sent whole.
+        for (var back = PageSize; back <= offset && RandomAccess.Read(handle, ours, offset - back) == length; back += PageSize)
+        {
+            var earlier = new Lsn(from.Value - (ulong)back);
+            if (!IsPadding(ours, earlier))
+            {
+                return await IsAlikeAsync(dataDirectory, leader, timeline, earlier, length).ConfigureAwait(false);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>
