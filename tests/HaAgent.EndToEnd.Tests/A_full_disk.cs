@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 using Npgsql;
@@ -46,6 +48,30 @@ public class A_full_disk : ClusterTest
         await Cluster.WaitForReplicasAsync(2, Patience);
         await AssertNothingLostAsync(writer, Cluster.Nodes);
         await AssertOneWriterAtMostAsync();
+    }
+
+    [Fact]
+    public async Task Is_announced_in_time_with_the_name_of_the_slot_that_fills_it()
+    {
+        var refused = await SmallVolume.RefusedAsync();
+        Assert.SkipWhen(refused is not null, refused ?? "");
+        var leader = await StartAsync(new ClusterOptions
+        {
+            Nodes = 1,
+            LoopWaitSeconds = 1,
+            VolumeMebibytes = 400,
+            MoreDcs = new() { ["slots"] = new JsonObject { ["forgotten"] = new JsonObject { ["type"] = "physical" } } },
+        });
+        await Eventually.HoldsAsync("the slot is there", Soon, async () =>
+            await leader.QueryAsync("SELECT count(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'forgotten'") == "1");
+
+        for (var file = 0; file < 14; file++) // of 16 MiB each: more than half of the room
+        {
+            await EndWalFileAsync(leader);
+        }
+
+        await Eventually.HoldsAsync("the log names the slot", Soon, () => leader.LastLog(100).Contains("The replication slot forgotten keeps", StringComparison.Ordinal));
+        await AssertWritableAsync(leader.Name);
     }
 
     /// <summary>The next file needs room, when there is none left of before to be used again.</summary>

@@ -76,6 +76,27 @@ public sealed class Programs_that_make_data_directories : ClusterTest
         Assert.True(File.Exists(Path.Combine(a.DataDirectory, "from c")));
     }
 
+    [Fact]
+    public async Task Show_how_much_they_have_copied()
+    {
+        using var folder = TempFolder.Create("programs");
+        var slow = Program(folder, "slow", """mkdir -p "$to"; head -c 7000000 /dev/zero >"$to/part"; exec tail -f /dev/null""");
+        await PrepareAsync(new ClusterOptions
+        {
+            Nodes = 2,
+            LoopWaitSeconds = 1,
+            MoreLocal = new() { ["postgresql"] = new JsonObject { ["create_replica_methods"] = new JsonArray("slow"), ["slow"] = new JsonObject { ["command"] = slow } } },
+        });
+        Cluster["a"].Start();
+        await Cluster.WaitForLeaderAsync(Patience);
+        Cluster["b"].Start();
+
+        await Eventually.HoldsAsync("the list tells it", Patience, async () =>
+            (await Cluster.Ctl.RunAsync(["list"])).Out.Contains("b: is being copied, 7 MB are there", StringComparison.Ordinal));
+        Assert.Equal(7_000_000, (long?)(await Cluster["b"].PublishedAsync())["haagent"]?["copied_bytes"]);
+        Assert.Equal(0, await Cluster["b"].StopAsync(Soon));
+    }
+
     private static async Task InBackupAsync(string tool, IReadOnlyList<string> words, string input = "") =>
         (await Command.RunAsync(Path.Combine(PostgresInstallation.BinDirectory, tool), words, Patience, input, unprivileged: true)).OrThrow();
 

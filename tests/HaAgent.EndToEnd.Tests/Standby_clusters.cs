@@ -101,6 +101,30 @@ public class Standby_clusters : ClusterTest
         Assert.Equal("kept", await next.QueryAsync("SELECT what FROM last"));
     }
 
+    /// <summary>What a standby cluster is there for.</summary>
+    [Fact]
+    public async Task Outlive_their_own_leader_and_then_the_other_data_centre()
+    {
+        var remote = await StartAsync(new ClusterOptions { Scope = "east", Nodes = 1, Witness = false });
+        var west = await FollowerAsync(remote);
+        var lost = await StandbyLeaderAsync(west);
+        var left = west.Nodes.Single(node => node != lost);
+
+        await lost.LoseHostAsync();
+        await remote.QueryAsync("CREATE TABLE later AS SELECT 'kept' AS what");
+        await TestCluster.WaitUntilCaughtUpAsync(remote, [left], Patience);
+        Assert.Equal([], await west.WritableAsync());
+
+        await remote.LoseHostAsync();
+        await SucceedsAsync(west, "promote-cluster", "west");
+        await west.WaitForLeaderAsync(left, Soon);
+        Assert.Equal("kept", await left.QueryAsync("SELECT what FROM later"));
+        Assert.Contains("commits may be lost", left.LastLog(200), StringComparison.Ordinal);
+
+        lost.Start();
+        await west.WaitUntilStreamingAsync(lost, Patience);
+    }
+
     private Task<TestCluster> FollowerAsync(AgentProcess remote) =>
         FollowerAsync(new JsonObject { ["host"] = remote.Configuration.Address, ["port"] = remote.Configuration.PostgresPort });
 
