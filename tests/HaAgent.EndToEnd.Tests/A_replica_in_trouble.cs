@@ -33,6 +33,9 @@ public class A_replica_in_trouble : ClusterTest
         await ListSaysAsync("no WAL has arrived after");
 
         // The old copy makes room for the beginning of the new one, and not for all of it.
+        // The lock files stay open here, or the end of the server would make a little room before the old copy is removed.
+        using var pidFile = File.OpenRead(Path.Combine(replica.DataDirectory, "postmaster.pid"));
+        using var socketLock = File.OpenRead(Directory.GetFiles(replica.Configuration.RunFolder, ".s.PGSQL.*.lock").Single());
         Cluster.VolumeOf(replica).Fill();
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new() { ["force"] = true })).Code);
         await ListSaysAsync("no copy of the cluster could be made");

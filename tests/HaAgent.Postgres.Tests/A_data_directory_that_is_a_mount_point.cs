@@ -27,7 +27,7 @@ public class A_data_directory_that_is_a_mount_point
             Assert.IsType<DataDirectory.Empty>(b.Server.Latest.Directory);
             TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
 
-            new RewindMarker(b.Options).Write("a");
+            new RewindMarker(b.Options).Write();
             await RebootAsync(b, run);
             Assert.True(Assert.IsType<DataDirectory.Initialized>(b.Server.Latest.Directory).Damaged);
             var start = await b.Server.StartAsync(new(AsPrimary: false, a.Upstream), TestServer.In(30), TestServer.Soon, TestServer.Stop);

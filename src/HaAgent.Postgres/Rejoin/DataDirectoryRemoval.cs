@@ -125,7 +125,7 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
         if (reason != DiscardReason.CreationFailed)
         {
             // Mark it first: half a data directory would still look like a server to the next agent.
-            context.RewindMarker.Write("removal");
+            context.RewindMarker.Write();
         }
 
         if (reason != DiscardReason.CreationFailed && context.Configuration.ReplicaMethods[0] is { KeepsData: true } method)

@@ -102,7 +102,7 @@ internal sealed class PgRewind(ServerContext context)
                 return Report(found.Outcome, found.Detail);
             }
 
-            result = await RunToolAsync(address, beforeFirstRun: () => Mark(leader), stop).ConfigureAwait(false);
+            result = await RunToolAsync(address, beforeFirstRun: Mark, stop).ConfigureAwait(false);
         }
         finally
         {
@@ -135,11 +135,11 @@ internal sealed class PgRewind(ServerContext context)
             $"pg_rewind: {result.Complaint}");
     }
 
-    private void Mark(Upstream leader)
+    private void Mark()
     {
         try
         {
-            context.RewindMarker.Write(leader.Name.Value);
+            context.RewindMarker.Write();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -14,8 +14,9 @@ internal sealed class RewindMarker(PostgresOptions options)
 
     public bool Exists => _file.Exists;
 
+    /// <summary>The file is empty, so it fits on a full disk. Removing the data directory needs it, and may be the way to get room.</summary>
     /// <exception cref="IOException">It cannot be written: nothing may be rewound then.</exception>
-    public void Write(string source) => _file.Write(source + "\n");
+    public void Write() => _file.Write("");
 
     public void Remove() => _file.Remove();
 }
