@@ -47,7 +47,7 @@ internal sealed class RemotePrimary(ServerContext context)
             await using (session.ConfigureAwait(false))
             {
                 var row = (await session.QueryAsync(PostgresQueries.LeaderFacts).ConfigureAwait(false))[0];
-                return (row[1] is true, Lsn.TryParse((string?)row[4], out var position) ? position : Lsn.Unknown);
+                return (row[1] is true, Lsn.TryParse((string?)row[3], out var position) ? position : Lsn.Unknown);
             }
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)

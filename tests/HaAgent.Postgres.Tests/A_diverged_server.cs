@@ -23,7 +23,6 @@ public class A_diverged_server
         Assert.Equal((1u, 2u), (facts.Local.Timeline.Value, facts.LeaderTimeline.Value));
         Assert.False(facts.LocalInRecovery);
         Assert.False(facts.LeaderInRecovery);
-        Assert.True(facts.LeaderCheckpointDone);
         Assert.Equal(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).SystemIdentifier,
             facts.LeaderSystemIdentifier);
         var line = Assert.Single(facts.LeaderHistory);

@@ -92,6 +92,27 @@ public class A_standby_cluster
         Assert.Equal("True", await b.AskAsync("SELECT pg_is_in_recovery()"));
     }
 
+    [Fact]
+    public async Task Is_rewound_only_after_the_first_checkpoint_of_the_remote_primary()
+    {
+        await using var a = await TestServer.PrimaryAsync();
+        await using var b = await a.ReplicaAsync("b");
+        await a.AskAsync("CREATE TABLE pages AS SELECT generate_series(1, 300000)"); // PostgreSQL spreads its own checkpoint of them over minutes
+        await A_diverged_server.ShareARowAsync(a, b);
+        await A_diverged_server.PromoteAsync(b, checkpoint: false);
+        await a.AskAsync("INSERT INTO t VALUES ('lost')");
+        await a.StopAsync();
+        var remote = Remote(Following("127.0.0.1", $"{b.Options.Port}"));
+
+        var early = await a.Server.RewindAsync(remote, TestServer.Stop);
+        Assert.Equal(RewindOutcome.NotBegun, early.Outcome);
+        Assert.Contains("run CHECKPOINT there", early.Detail, StringComparison.Ordinal);
+
+        await b.AskAsync("ALTER ROLE rewinder SUPERUSER"); // now it may ask for the checkpoint itself
+        var rewound = await a.Server.RewindAsync(remote, TestServer.Stop);
+        Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}");
+    }
+
     private static JsonObject Following(string? host, string? port) => new()
     {
         ["standby_cluster"] = new JsonObject

@@ -233,9 +233,6 @@ public sealed record DivergenceFacts
 
     /// <summary>End of the local shutdown checkpoint record; unknown if it could not be told.</summary>
     public Lsn LocalEndOfCheckpoint { get; init; }
-
-    /// <summary>The leader has checkpointed on its current timeline: a rewind may start.</summary>
-    public bool LeaderCheckpointDone { get; init; }
 }
 
 public enum RewindOutcome

@@ -103,7 +103,7 @@ internal sealed class Divergence(ServerContext context)
                 return local with
                 {
                     LeaderInRecovery = true,
-                    StandbyHas = Lsn.TryParse((string?)row[4], out var position) ? position : Lsn.Unknown,
+                    StandbyHas = Lsn.TryParse((string?)row[3], out var position) ? position : Lsn.Unknown,
                     Asked = leader,
                     Unknown = $"{leader.Name} is still in recovery",
                 };
@@ -121,7 +121,6 @@ internal sealed class Divergence(ServerContext context)
             {
                 LeaderSystemIdentifier = identifier,
                 LeaderTimeline = timeline,
-                LeaderCheckpointDone = new Timeline((uint)(int)row[3]!) == timeline,
             };
             if (timeline.Value <= 1)
             {

@@ -97,7 +97,7 @@ internal sealed class PgRewind(ServerContext context)
         ProcessResult result;
         try
         {
-            if (await preparation.FindObstacleAsync(address, stop).ConfigureAwait(false) is { } found)
+            if (await preparation.FindObstacleAsync(address, isRemote: leader.Remote is not null, stop).ConfigureAwait(false) is { } found)
             {
                 return Report(found.Outcome, found.Detail);
             }

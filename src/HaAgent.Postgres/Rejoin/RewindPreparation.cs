@@ -20,8 +20,9 @@ internal sealed class RewindPreparation(ServerContext context)
 
     private readonly Dictionary<string, UnixFileMode> _modes = [];
 
+    /// <param name="isRemote">It is no member, so it does not publish whether it has made its first checkpoint.</param>
     /// <returns>The problem; null: none was found.</returns>
-    public async Task<RewindResult?> FindObstacleAsync(UpstreamAddress leader, CancellationToken stop)
+    public async Task<RewindResult?> FindObstacleAsync(UpstreamAddress leader, bool isRemote, CancellationToken stop)
     {
         try
         {
@@ -29,6 +30,11 @@ internal sealed class RewindPreparation(ServerContext context)
             await using (session.ConfigureAwait(false))
             {
                 await session.ExecuteAsync("SET statement_timeout = 0").ConfigureAwait(false); // the session has a deadline
+                if (isRemote && !await EnsureCheckpointAsync(session).ConfigureAwait(false))
+                {
+                    return new(RewindOutcome.NotBegun, "the remote primary has made no checkpoint since its promotion. Wait for it, or run CHECKPOINT there");
+                }
+
                 var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind).ConfigureAwait(false);
                 var files = await session.QueryAsync(PostgresQueries.FilesToRewind).ConfigureAwait(false);
                 return tablespaces.Select(row => PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/')))
@@ -59,6 +65,23 @@ internal sealed class RewindPreparation(ServerContext context)
         }
 
         _modes.Clear();
+    }
+
+    /// <summary>Before version 16, <c>pg_rewind</c> finds nothing to do until the source has a checkpoint on its new timeline. A superuser may ask for one.</summary>
+    private static async Task<bool> EnsureCheckpointAsync(SqlSession source)
+    {
+        if (await source.QueryAsync(PostgresQueries.LacksFirstCheckpoint).ConfigureAwait(false) is not [[true]])
+        {
+            return true;
+        }
+
+        if (await source.QueryAsync(PostgresQueries.IsSuperuser).ConfigureAwait(false) is not [[true]])
+        {
+            return false;
+        }
+
+        await source.ExecuteAsync("CHECKPOINT").ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>Whether PostgreSQL could not open or read a file. It has no code of its own for some reasons, such as a socket: those are internal errors.</summary>

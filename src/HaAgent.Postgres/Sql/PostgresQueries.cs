@@ -153,10 +153,14 @@ internal static class PostgresQueries
         SELECT (SELECT system_identifier::text FROM pg_control_system()),
                r.in_recovery,
                CASE WHEN NOT r.in_recovery THEN substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8) END,
-               c.timeline_id,
                CASE WHEN r.in_recovery THEN GREATEST(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())::text END
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
-         CROSS JOIN pg_control_checkpoint() c
+        """;
+
+    /// <summary>It is a primary, and its last checkpoint is from before its promotion.</summary>
+    public const string LacksFirstCheckpoint = """
+        SELECT CASE WHEN pg_is_in_recovery() THEN false ELSE substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8) <> upper(lpad(to_hex(timeline_id), 8, '0')) END
+          FROM pg_control_checkpoint()
         """;
 
     public const string ReadHistoryFile = "SELECT pg_read_binary_file($1::text)";

@@ -58,8 +58,6 @@ public class A_rewind
             c.History.MajorVersion = version;
             c.B.Faults.SlowNextCheckpoint(TimeSpan.FromMinutes(5));
         });
-        var facts = cluster.Await(cluster.Port(cluster.A).CompareAsync(Cluster.Of(cluster.B), Cluster.Never));
-        Assert.False(facts.LeaderCheckpointDone);
         Assert.Equal(outcome, Rewind(cluster).Outcome);
     }
 

@@ -64,7 +64,6 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
                 {
                     LeaderSystemIdentifier = there.SystemIdentifier,
                     LeaderTimeline = branch.Number,
-                    LeaderCheckpointDone = there.Checkpoint!.Branch.Number == branch.Number,
                     LeaderHistory = branch.History(),
                     IsSameTimeline = IsSameTimeline(facts.Local, there),
                 };
