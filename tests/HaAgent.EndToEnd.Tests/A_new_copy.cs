@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
@@ -52,16 +53,21 @@ public class A_new_copy : ClusterTest
         var leader = await StartAsync(new ClusterOptions());
         await Cluster.WaitForReplicasAsync(2, Patience);
         var replica = Cluster.Nodes.First(node => node != leader);
-        Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).Code);
-        var again = await replica.Rest.PostAsync("/reinitialize", []);
-        Assert.Equal((503, "reinitialize already in progress"), (again.Code, again.Body));
-        await Eventually.HoldsAsync("the copy is being made", Patience,
-            async () => (string?)(await replica.Rest.StatusAsync())?["state"] == "creating replica");
-        await Cluster.WaitUntilStreamingAsync(replica, Patience);
-        Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new JsonObject { ["force"] = true })).Code);
-        await Eventually.HoldsAsync("the new copy is being made", Patience,
-            async () => (string?)(await replica.Rest.StatusAsync())?["state"] == "creating replica");
+        using (StoppedProcess.CheckpointerOf(leader))
+        {
+            Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).Code);
+            var first = await CopyAsync(otherThan: 0);
+            var again = await replica.Rest.PostAsync("/reinitialize", []);
+            Assert.Equal((503, "reinitialize already in progress"), (again.Code, again.Body));
+            Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new JsonObject { ["force"] = true })).Code);
+            await CopyAsync(otherThan: first.Pid);
+        }
+
         await Cluster.WaitUntilStreamingAsync(replica, Patience);
         await AssertWritableAsync(leader.Name);
+
+        Task<LinuxProcess> CopyAsync(int otherThan) => Eventually.YieldsAsync("a new copy is being made", Patience, async () =>
+            (string?)(await replica.Rest.StatusAsync())?["state"] != "creating replica" ? null : LinuxProcesses.All().FirstOrDefault(process => process.Pid != otherThan
+                && process.Title.Contains("/pg_basebackup ", StringComparison.Ordinal) && process.Title.Contains(replica.DataDirectory, StringComparison.Ordinal)));
     }
 }

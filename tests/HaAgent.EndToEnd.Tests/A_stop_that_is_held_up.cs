@@ -29,7 +29,7 @@ public class A_stop_that_is_held_up : ClusterTest
         Assert.Equal((200, "restarted successfully"), (restarted.Code, restarted.Body));
         await Cluster.WaitForReplicasAsync(2, Patience);
 
-        using (StoppedReceiver.Of(hung))
+        using (StoppedProcess.ReceiverOf(hung))
         {
             // More than the connection takes: the walsender cannot even be told that the server stops.
             await old.QueryAsync("SELECT count(pg_logical_emit_message(false, '', repeat('x', 1000000))) FROM generate_series(1, 30)");

@@ -25,7 +25,7 @@ public class A_watchdog : ClusterTest
         await Eventually.HoldsAsync("the node says why it must not lead", Patience, async () =>
             await Node.Rest.StatusAsync() is { } status && (bool?)status["watchdog_failed"] == true
             && ((string?)status["haagent"]?["may_not_lead"])?.StartsWith(why, StringComparison.Ordinal) == true);
-        Assert.Contains(why, Node.LastLog(), StringComparison.Ordinal);
+        await Eventually.HoldsAsync("its log says so too", Soon, () => Node.LastLog().Contains(why, StringComparison.Ordinal));
         Assert.Null(await Cluster.ReadStoreAsync("leader"));
 
         Fifo.Create(device);

@@ -95,13 +95,13 @@ public class Losing_the_primarys_host : ClusterTest
     /// Right after the leader has published its position: stops one replica's WAL receiver, writes some 45 MB that the other one gets, and
     /// waits until nine seconds have passed. Starts over when the leader published once more meanwhile.
     /// </summary>
-    private async Task<StoppedReceiver> OneIsAheadNineSecondsAfterTheTickAsync(AgentProcess old, AgentProcess ahead, AgentProcess behind)
+    private async Task<StoppedProcess> OneIsAheadNineSecondsAfterTheTickAsync(AgentProcess old, AgentProcess ahead, AgentProcess behind)
     {
         for (var attempt = 0; attempt < 5; attempt++)
         {
             var tick = await NextTickAsync(old);
             var ticked = Clock.GetTimestamp();
-            var receiver = StoppedReceiver.Of(behind);
+            var receiver = StoppedProcess.ReceiverOf(behind);
             await old.QueryAsync("TRUNCATE bulk");
             await old.QueryAsync($"INSERT INTO bulk SELECT repeat('x', 7680) FROM generate_series(1, {BulkRows})");
             await TestCluster.WaitUntilCaughtUpAsync(old, [ahead], Soon);

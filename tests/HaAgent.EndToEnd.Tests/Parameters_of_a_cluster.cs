@@ -18,7 +18,7 @@ public class Parameters_of_a_cluster : ClusterTest
         foreach (var node in Cluster.Nodes)
         {
             await AwaitReasonAsync(node, Waiting);
-            Assert.Equal("9MB", await node.QueryAsync("SHOW work_mem"));
+            await Eventually.HoldsAsync("what needs no restart is in force", Soon, async () => await node.QueryAsync("SHOW work_mem") == "9MB");
             await Eventually.HoldsAsync($"the store says so of {node.Name}", Soon, async () =>
                 (await Cluster.ReadStoreAsync($"members/{node.Name}"))?.Value.Contains($"\"pending_restart_reason\":{Waiting}", StringComparison.Ordinal) == true);
         }

@@ -104,7 +104,9 @@ public class Replication_slots : ClusterTest
             await leader.QueryAsync("SELECT pg_switch_wal()");
         }
 
-        await TestCluster.WaitUntilCaughtUpAsync(leader, Cluster.Nodes.Where(node => node != leader), Patience); // or it would take theirs away, too
+        var written = await leader.QueryAsync("SELECT pg_current_wal_lsn()");
+        await Eventually.HoldsAsync("the slots of the replicas have moved on, or it would take their WAL away too", Patience, async () =>
+            await CountAsync(leader, $"active AND restart_lsn >= '{written}'") == Cluster.Nodes.Count - 1);
         await leader.QueryAsync("CHECKPOINT");
         await Eventually.HoldsAsync(
             "both are made anew", Patience, async () => await CountAsync(leader, $"slot_name IN ('archive', 'reports') AND wal_status <> 'lost' AND restart_lsn > '{before}'") == 2);

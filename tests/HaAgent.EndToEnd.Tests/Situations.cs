@@ -45,6 +45,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     public async Task<AgentProcess> Creating()
     {
         Rewrite(B, new() { ["postgresql"] = new JsonObject { ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" } } });
+        using var checkpointer = StoppedProcess.CheckpointerOf(A);
         B.Start();
         C.Start();
         await HoldAsync(B, "pg_basebackup", () => Tools(B, "pg_basebackup"));

@@ -27,7 +27,7 @@ public class Standby_clusters : ClusterTest
         var first = await StandbyLeaderAsync(west);
         Assert.Equal((200, 503, 503), (await first.Rest.CheckAsync("/leader"), await first.Rest.CheckAsync("/primary"), await first.Rest.CheckAsync("/replica")));
         Assert.Equal("1", MetricOf("patroni_standby_leader", await first.Rest.GetAsync("/metrics")));
-        Assert.Contains("Standby Leader", (await west.Ctl.RunAsync(["list"])).Out, StringComparison.Ordinal);
+        await Eventually.HoldsAsync("the list says so", Soon, async () => (await west.Ctl.RunAsync(["list"])).Out.Contains("Standby Leader", StringComparison.Ordinal));
         Assert.Equal((await east.ReadStoreAsync("initialize"))?.Value, (await west.ReadStoreAsync("initialize"))?.Value);
 
         // A switchover within it stops no server.

@@ -95,7 +95,8 @@ public class The_lease_guard : ClusterTest
         var began = Clock.GetTimestamp();
 
         Send(first, signal);
-        await Eventually.HoldsAsync("another guard watches", Soon, () => Guards(leader).SingleOrDefault(pid => pid != first) != 0);
+        await Eventually.HoldsAsync("another guard watches", Soon, () =>
+            Guards(leader).Any(pid => pid != first && leader.LastLog(100).Contains($"Lease guard started (pid {pid},", StringComparison.Ordinal)));
         Measured.Note($"guard ended by {signal}, another one watched after", Clock.GetElapsedTime(began), "1 s; hanging 5 s more");
         await Eventually.HoldsAsync("the first is gone", Soon, () => !LinuxProcesses.IsAlive(first));
 

@@ -70,6 +70,8 @@ public class The_steps_of_a_repair : ClusterTest
         await Cluster.Store.EndLeaseAsync(await Cluster.LeaderKeyAsync()); // how long it runs is another test's subject
         successor.Start();
         await Cluster.WaitForLeaderAsync(successor, Patience);
+        await Eventually.HoldsAsync("the others can know that it is the primary", Soon, async () =>
+            (await Cluster.ReadStoreAsync($"members/{successor.Name}"))?.Value.Contains("\"role\":\"primary\"", StringComparison.Ordinal) == true);
         return successor;
     }
 }

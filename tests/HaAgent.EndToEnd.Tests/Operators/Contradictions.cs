@@ -78,8 +78,7 @@ public class Contradictions(OperatedCluster operated) : OperatorTest(operated)
         Assert.Equal((200, "restarted successfully"), Told(await restarting));
         await Cluster.WaitUntilStreamingAsync(Replica, Patience);
 
-        Assert.Equal((200, "reinitialize started"), Told(await Replica.Rest.PostAsync("/reinitialize", [])));
-        await HoldCopyAsync(Replica);
+        Assert.Equal((200, "reinitialize started"), Told(await HoldCopyAsync(Replica, () => Replica.Rest.PostAsync("/reinitialize", []))));
         Assert.Equal((503, "reinitialize already in progress"), Told(await Replica.Rest.PostAsync("/restart", [])));
         Assert.Equal((503, "reinitialize already in progress"), Told(await Replica.Rest.PostAsync("/reinitialize", [])));
         LetGo();

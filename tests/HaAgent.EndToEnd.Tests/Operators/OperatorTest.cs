@@ -77,11 +77,15 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
     protected void Hold(AgentProcess node, string title) => Hold(node.PostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal)).Pid);
 
     /// <summary>Stops the copying of a replica's data as soon as it has begun.</summary>
-    protected async Task HoldCopyAsync(AgentProcess node)
+    /// <param name="askForCopy">Its result is returned.</param>
+    protected async Task<T> HoldCopyAsync<T>(AgentProcess node, Func<Task<T>> askForCopy)
     {
+        using var checkpointer = StoppedProcess.CheckpointerOf(Leader);
+        var answer = await askForCopy();
         var copying = await Eventually.YieldsAsync($"{node.Name} copies", Soon, () => Task.FromResult(LinuxProcesses.All().FirstOrDefault(
             p => p.Title.Contains("/pg_basebackup ", StringComparison.Ordinal) && p.Title.Contains(node.DataDirectory, StringComparison.Ordinal))));
         Hold(copying.Pid);
+        return answer;
     }
 
     protected void Hold(int pid)
