@@ -57,8 +57,10 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         LetGo();
         await cluster.WaitForReplicasAsync(2, Patience);
 
-        // The leader knew first that it streams. And a base backup ends with a new WAL file: for a moment the copy is up to 16 MiB behind.
-        return await WhenAsync(B, "says that it streams, and has caught up", p => Is(p, "replication_state", "streaming") && HasCaughtUp(p));
+        // The leader knew first that it streams. And each base backup ends with a new WAL file: for a moment a copy is far behind, also when it has replayed all that it has.
+        await TestCluster.WaitUntilCaughtUpAsync(A, [B, C], Patience);
+        var written = long.Parse(await A.QueryAsync("SELECT (pg_current_wal_flush_lsn() - '0/0')::int8") ?? "", System.Globalization.CultureInfo.InvariantCulture);
+        return await WhenAsync(B, "says that it streams, and has caught up", p => Is(p, "replication_state", "streaming") && (long?)p["xlog"]?["replayed_location"] >= written);
     }
 
     public async Task<AgentProcess> WithHarmlessTags()
