@@ -66,7 +66,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     public async Task<AgentProcess> WithHarmlessTags()
     {
         Tag(C, new() { ["nofailover"] = true, ["nosync"] = true, ["clonefrom"] = true, ["replicatefrom"] = B.Name, ["dc"] = "north" });
-        await WhenAsync(B, $"feeds {C.Name}", p => p["replication"]?.AsArray().Any(sender => Is(sender!.AsObject(), "application_name", C.Name)) == true);
+        await FeedsAsync(B, C);
         return await WhenAsync(C, "streams and has its tags", p => Is(p, "replication_state", "streaming") && p["tags"]?["dc"] is not null);
     }
 
@@ -80,7 +80,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     public async Task<AgentProcess> WithNoLoadBalance()
     {
         Tag(C, new() { ["noloadbalance"] = true });
-        await WhenAsync(A, $"feeds {C.Name}", p => p["replication"]?.AsArray().Any(sender => Is(sender!.AsObject(), "application_name", C.Name)) == true);
+        await FeedsAsync(A, C);
         return await WhenAsync(C, "streams and has its tag", p => Is(p, "replication_state", "streaming") && p["tags"]?["dc"] is null);
     }
 
@@ -225,6 +225,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     public async Task<AgentProcess> StreamingInPause()
     {
         await _last!.PgCtlAsync("start", $"--log={Path.Combine(_last.Folder, "by-hand.log")}");
+        await FeedsAsync(_leader!, _last);
         return await WhenAsync(_last, "streams", p => Is(p, "replication_state", "streaming"));
     }
 
@@ -267,6 +268,10 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
 
     private static bool HasCaughtUp(JsonObject published) =>
         (long?)published["xlog"]?["received_location"] == (long?)published["xlog"]?["replayed_location"];
+
+    /// <summary>A connection alone is not enough. It is ended again when the replica's slot is not there yet, and the replica says "streaming" meanwhile.</summary>
+    private static async Task FeedsAsync(AgentProcess source, AgentProcess replica) => await Eventually.HoldsAsync($"{source.Name} feeds {replica.Name}", Patience, async () =>
+        await source.QueryAsync($"SELECT count(*) FROM pg_stat_replication WHERE application_name = '{replica.Name}' AND state = 'streaming'") == "1");
 
     private static async Task<AgentProcess> WhenAsync(AgentProcess node, string does, Func<JsonObject, bool> published)
     {
