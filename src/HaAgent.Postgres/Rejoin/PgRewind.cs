@@ -102,7 +102,7 @@ internal sealed class PgRewind(ServerContext context)
                 return Report(found.Outcome, found.Detail);
             }
 
-            result = await RunToolAsync(address, beforeFirstRun: Mark, stop).ConfigureAwait(false);
+            result = await RunToolAsync(address, stop).ConfigureAwait(false);
         }
         finally
         {
@@ -198,7 +198,7 @@ internal sealed class PgRewind(ServerContext context)
     /// <summary>
     /// Runs the tool again as long as each run misses another WAL file that can be fetched from the archive.
     /// </summary>
-    private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, Action beforeFirstRun, CancellationToken stop)
+    private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken stop)
     {
         var fetched = new HashSet<string>(StringComparer.Ordinal);
         var keys = ConnInfo.To(leader, context.Options.Rewind, context.Configuration.Database, context.Binary.LastVersion);
@@ -211,7 +211,7 @@ internal sealed class PgRewind(ServerContext context)
         }
 
         var arguments = Arguments(connection, out var restoresItself); // reads files: if that fails, the data is not yet marked as damaged
-        beforeFirstRun();
+        Mark();
         while (true)
         {
             var command = new Command(context.Configuration.Tool("pg_rewind"), arguments) { Environment = environment };
