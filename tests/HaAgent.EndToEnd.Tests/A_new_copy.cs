@@ -67,7 +67,7 @@ public class A_new_copy : ClusterTest
         await AssertWritableAsync(leader.Name);
 
         Task<LinuxProcess> CopyAsync(int otherThan) => Eventually.YieldsAsync("a new copy is being made", Patience, async () =>
-            (string?)(await replica.Rest.StatusAsync())?["state"] != "creating replica" ? null : LinuxProcesses.All().FirstOrDefault(process => process.Pid != otherThan
-                && process.Title.Contains("/pg_basebackup ", StringComparison.Ordinal) && process.Title.Contains(replica.DataDirectory, StringComparison.Ordinal)));
+            (string?)(await replica.Rest.StatusAsync())?["state"] != "creating replica" ? null
+            : replica.ToolProcesses("pg_basebackup").FirstOrDefault(process => process.Pid != otherThan));
     }
 }

@@ -31,7 +31,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     public async Task<AgentProcess> Founding()
     {
         A.Start();
-        await HoldAsync(A, "initdb", () => Tools(A, "initdb"));
+        await HoldAsync(A, "initdb", () => A.ToolProcesses("initdb"));
         return await WhenAsync(A, "is initializing a new cluster", p => Is(p, "state", "initializing new cluster"));
     }
 
@@ -48,7 +48,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         using var checkpointer = StoppedProcess.CheckpointerOf(A);
         B.Start();
         C.Start();
-        await HoldAsync(B, "pg_basebackup", () => Tools(B, "pg_basebackup"));
+        await HoldAsync(B, "pg_basebackup", () => B.ToolProcesses("pg_basebackup"));
         return await WhenAsync(B, "is being created", p => Is(p, "state", "creating replica"));
     }
 
@@ -282,16 +282,13 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     private static List<LinuxProcess> Processes(AgentProcess node, string title) =>
         [.. node.PostgresProcesses().Where(process => process.Title.Contains(title, StringComparison.Ordinal))];
 
-    private static List<LinuxProcess> Tools(AgentProcess node, string program) =>
-    [
-        .. LinuxProcesses.All().Where(process => process.Title.Contains($"/{program} ", StringComparison.Ordinal)
-            && process.Title.Contains(node.DataDirectory, StringComparison.Ordinal)),
-    ];
-
-    private async Task HoldAsync(AgentProcess node, string what, Func<List<LinuxProcess>> find)
+    private async Task HoldAsync(AgentProcess node, string what, Func<IReadOnlyList<LinuxProcess>> find)
     {
         var found = await Eventually.YieldsAsync($"{node.Name} has a {what}", Patience, () => Task.FromResult(find() is [_, ..] some ? some : null));
-        found.ForEach(process => Hold(process.Pid));
+        foreach (var process in found)
+        {
+            Hold(process.Pid);
+        }
     }
 
     private void Hold(int pid)

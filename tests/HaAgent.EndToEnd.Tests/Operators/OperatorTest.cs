@@ -82,8 +82,7 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
     {
         using var checkpointer = StoppedProcess.CheckpointerOf(Leader);
         var answer = await askForCopy();
-        var copying = await Eventually.YieldsAsync($"{node.Name} copies", Soon, () => Task.FromResult(LinuxProcesses.All().FirstOrDefault(
-            p => p.Title.Contains("/pg_basebackup ", StringComparison.Ordinal) && p.Title.Contains(node.DataDirectory, StringComparison.Ordinal))));
+        var copying = await Eventually.YieldsAsync($"{node.Name} copies", Soon, () => Task.FromResult(node.ToolProcesses("pg_basebackup") is [var first, ..] ? first : null));
         Hold(copying.Pid);
         return answer;
     }

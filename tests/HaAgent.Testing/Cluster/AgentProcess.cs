@@ -135,6 +135,13 @@ public sealed class AgentProcess : IAsyncDisposable
 
     public IReadOnlyList<LinuxProcess> PostgresProcesses() => LinuxProcesses.WorkingBelow(DataDirectory);
 
+    /// <summary>The processes of a program, such as <c>pg_basebackup</c>, that were given this node's data directory.</summary>
+    public IReadOnlyList<LinuxProcess> ToolProcesses(string program) =>
+    [
+        .. LinuxProcesses.All().Where(process => process.Title.Contains($"/{program} ", StringComparison.Ordinal)
+            && process.Title.Contains(DataDirectory, StringComparison.Ordinal)),
+    ];
+
     /// <summary>The postmaster's pid; null when the data directory has no running one.</summary>
     public int? PostmasterPid()
     {
