@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Processes;
 using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests;
@@ -12,8 +11,6 @@ public class A_full_disk : ClusterTest
     [Fact]
     public async Task Of_a_replica_disturbs_nobody_and_of_the_primary_moves_the_lead_and_both_come_back_when_there_is_room()
     {
-        var refused = await SmallVolume.RefusedAsync();
-        Assert.SkipWhen(refused is not null, refused ?? "");
         var leader = await StartAsync(new ClusterOptions { LoopWaitSeconds = 1, VolumeMebibytes = 400 });
         await Cluster.RequireOneReplicaAsync();
         await using var writer = Cluster.StartWriter(Pace);
@@ -53,8 +50,6 @@ public class A_full_disk : ClusterTest
     [Fact]
     public async Task Is_announced_in_time_with_the_name_of_the_slot_that_fills_it()
     {
-        var refused = await SmallVolume.RefusedAsync();
-        Assert.SkipWhen(refused is not null, refused ?? "");
         var leader = await StartAsync(new ClusterOptions
         {
             Nodes = 1,

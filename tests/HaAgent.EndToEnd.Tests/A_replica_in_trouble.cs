@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
@@ -10,8 +9,6 @@ public class A_replica_in_trouble : ClusterTest
     [Fact]
     public async Task Says_that_its_WAL_is_gone_and_that_a_copy_does_not_fit_and_streams_when_there_is_room()
     {
-        var refused = await SmallVolume.RefusedAsync();
-        Assert.SkipWhen(refused is not null, refused ?? "");
         var leader = await StartAsync(new ClusterOptions
         {
             Nodes = 2,

@@ -1,4 +1,5 @@
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
@@ -32,9 +33,14 @@ public abstract class ClusterTest : IAsyncLifetime
         }
     }
 
-    /// <summary>Starts a whole cluster and returns its leader.</summary>
+    /// <summary>Starts a whole cluster and returns its leader. The test is skipped if it asks for volumes, and none can be mounted.</summary>
     protected async Task<AgentProcess> StartAsync(ClusterOptions options)
     {
+        if (options.VolumeMebibytes is not null && await SmallVolume.RefusedAsync() is { } refused)
+        {
+            Assert.Skip(refused);
+        }
+
         _clusters.Add(await TestCluster.StartAsync(options));
         return await _clusters[^1].WaitForLeaderAsync(Soon);
     }
