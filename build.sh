@@ -454,8 +454,12 @@ verdict() {
   ((failed == 0))
 }
 
-# Four classes at a time for each processor, as many only wait.
-fast() { parallel=collections lanes=4x tier_side_by_side fast "$@"; }
+# Four classes at a time for each processor, as many only wait. The runtime usually optimises nothing while new code still turns up, which in these tests
+# is always. So it is told to begin at once, with the methods that are called most (the number is hexadecimal), and to spare the protection of its code pages.
+fast() {
+  DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=400 DOTNET_EnableWriteXorExecute=0 \
+    parallel=collections lanes=4x tier_side_by_side fast "$@"
+}
 
 integration() { in_memory=yes tier_side_by_side integration "${integration_tests[@]}"; }
 
