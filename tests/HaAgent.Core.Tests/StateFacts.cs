@@ -49,6 +49,7 @@ internal sealed class StateFacts
     public (NodeName Leader, Timeline Number) Shares { set => Set(nameof(NodeState.Lineage), nameof(Lineage.Shares), value); }
     public bool HasTwinTimeline { set => Set(nameof(NodeState.Lineage), nameof(Lineage.HasTwin), value); }
     public Timeline WroteOn { set => Set(nameof(NodeState.Lineage), nameof(Lineage.WroteOn), value); }
+    public bool MayHaveOwnRows { set => Set(nameof(NodeState.Lineage), nameof(Lineage.MayHaveOwnRows), value); }
     public Instant? NotStreamingSince { set => Set(nameof(NodeState.Lineage), nameof(Lineage.NotStreamingSince), value); }
     public StartFailure? StartFailed { set => Set(nameof(NodeState.Server), nameof(ServerState.StartFailed), value); }
     public Instant? PrimaryStartedAt { set => Set(nameof(NodeState.Server), nameof(ServerState.PrimaryStartedAt), value); }

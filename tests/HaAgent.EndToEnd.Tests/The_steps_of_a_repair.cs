@@ -29,6 +29,7 @@ public class The_steps_of_a_repair : ClusterTest
             },
         });
         var successor = await DivergeAsync(old);
+        await Cluster.WaitForLeaderAsync(successor, Patience);
 
         old.Start();
         await Eventually.HoldsAsync($"{old.Name} says what is wrong, and was never called healthy", Patience, async () =>
@@ -60,7 +61,32 @@ public class The_steps_of_a_repair : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <returns>The new leader. The host of the old one is down.</returns>
+    [Fact]
+    public async Task Begin_without_readers_while_the_successor_is_being_promoted()
+    {
+        var old = await StartAsync(new ClusterOptions
+        {
+            Nodes = 2,
+            LoopWaitSeconds = 1,
+            MoreDcs = new() { ["postgresql"] = new JsonObject { ["use_pg_rewind"] = false } },
+            MoreLocal = new() { ["postgresql"] = new JsonObject { ["pre_promote"] = "/bin/sleep infinity" } },
+        });
+        await DivergeAsync(old);
+
+        old.Start();
+        await Eventually.HoldsAsync($"{old.Name} runs as a replica", Patience, async () =>
+            await old.Rest.StatusAsync() is { } status && (string?)status["state"] == "running" && (string?)status["role"] == "replica");
+
+        Assert.Equal("only here", await old.QueryAsync("SELECT what FROM private"));
+        Assert.Equal(503, await old.Rest.CheckAsync("/replica"));
+        Assert.Equal(503, await old.Rest.CheckAsync("/read-only"));
+
+        await Cluster.Store.KillAllAsync();
+        await Eventually.HoldsAsync("it has lost etcd", Patience, async () => (await old.ReasonAsync())?.Contains("DCS is not accessible", StringComparison.Ordinal) == true);
+        Assert.Equal(503, await old.Rest.CheckAsync("/replica"));
+    }
+
+    /// <returns>The member that has the leader key now. The host of the old leader is down.</returns>
     private async Task<AgentProcess> DivergeAsync(AgentProcess old)
     {
         var successor = Cluster.Nodes.Single(node => node != old);
@@ -69,9 +95,7 @@ public class The_steps_of_a_repair : ClusterTest
         await old.LoseHostAsync();
         await Cluster.Store.EndLeaseAsync(await Cluster.LeaderKeyAsync()); // how long it runs is another test's subject
         successor.Start();
-        await Cluster.WaitForLeaderAsync(successor, Patience);
-        await Eventually.HoldsAsync("the others can know that it is the primary", Soon, async () =>
-            (await Cluster.ReadStoreAsync($"members/{successor.Name}"))?.Value.Contains("\"role\":\"primary\"", StringComparison.Ordinal) == true);
+        await Eventually.HoldsAsync($"{successor.Name} has the leader key", Patience, async () => (await Cluster.ReadStoreAsync("leader"))?.Value == successor.Name);
         return successor;
     }
 }

@@ -38,6 +38,7 @@ internal sealed class StatusPublisher(StatusBoard board, Cluster.NodeIdentity id
             Postgres = v.Postgres,
             IsFailsafeActive = v.Authority is NodeAuthority.Consent || (v.Promised() is not null && v.Cluster?.Leader is null),
             WithholdsPosition = AbandonedBranch.MustNotBeWaitedFor(v),
+            RefusesReaders = PublishedState.RefusesReaders(v with { Dcs = _lastPicture ?? v.Dcs }), // the successor may write on while the store is silent
             AreCommitsDelayed = SyncView.AreCommitsDelayed(v) == true,
             Settings = v.Settings,
             Cluster = v.Cluster,

@@ -70,8 +70,13 @@ public static class PublishedState
         : PostgresState.Running;
 
     /// <summary>A former primary gets no readers before it streams from its successor, or was compared with it.</summary>
-    internal static bool MayHoldLostRows(NodeView v) =>
-        v.State.Lineage is { State: RewindState.CheckDue, MayHaveOwnRows: true } && v.LeaderIsRunningPrimary() && !v.Paused();
+    internal static bool MayHoldLostRows(NodeView v) => IsUncheckedFormerPrimary(v) && v.LeaderIsRunningPrimary();
+
+    /// <summary>The same holds as soon as the successor has the leader key, because it takes writes before it has published that.</summary>
+    /// <remarks>The state stays <c>running</c> during this time. The successor may still fail, and then the others must count on this server.</remarks>
+    internal static bool RefusesReaders(NodeView v) => IsUncheckedFormerPrimary(v) && v.LeaderIsAnother() && v.Remote() is null;
+
+    private static bool IsUncheckedFormerPrimary(NodeView v) => v.State.Lineage is { State: RewindState.CheckDue, MayHaveOwnRows: true } && !v.Paused();
 
     private static PostgresState WhileStopped(NodeView v) =>
         v.State.Server.StartFailed is not null ? PostgresState.StartFailed

@@ -42,7 +42,7 @@ internal static class Repair
         Rule.Automatic("W50", v => IsInDoubt(v) && v.RunningPrimary() is { } leader && (IsCleanlyStopped(v) || WasPrimaryOnLeadersTimeline(v)) ? Compare(v, leader) : null),
 
         // A leader that is being promoted will publish itself as primary within moments. Starting now would only have to be undone. Its
-        // pre_promote script may take minutes, though, and clients that read want a replica: one that cannot hold rows that were lost.
+        // pre_promote script may take minutes, though, and clients that read want a replica. A former primary gets none of them yet.
         Rule.Automatic("W60", v => v.State.Lineage.State == RewindState.CheckDue && MayRewindOrDiscard(v) && !v.BackingOff(v.State.Server.RepairFailedAt)
                 && v.LeaderIsAnother() && v.RunningPrimary() is null && LeaderComesUp(v) && !(IsCleanlyStopped(v) && v.At >= Patience(v))
             ? new Wait(new(ReasonId.RewindCheckDue, new() { Node = v.LeaderName() }), IsCleanlyStopped(v) ? Patience(v) : null)

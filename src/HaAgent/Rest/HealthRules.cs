@@ -66,7 +66,7 @@ internal static class HealthRules
             return true;
         }
 
-        if (facts.Status.State != PostgresState.Running || facts.ReplicationState != "streaming")
+        if (facts.Status.State != PostgresState.Running || facts.Status.RefusesReaders || facts.ReplicationState != "streaming")
         {
             return false;
         }
@@ -130,7 +130,7 @@ internal static class HealthRules
 
     private static bool IsReplica(NodeFacts facts, bool isLeader, RequestTarget target)
     {
-        if (facts.Status.Settings.Tags.NoLoadBalance || facts.Role != "replica" || facts.State != "running")
+        if (facts.Status.Settings.Tags.NoLoadBalance || facts.Status.RefusesReaders || facts.Role != "replica" || facts.State != "running")
         {
             return false;
         }

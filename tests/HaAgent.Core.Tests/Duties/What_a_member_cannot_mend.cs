@@ -60,6 +60,18 @@ public class What_a_member_cannot_mend
     }
 
     [Fact]
+    public void Keeps_readers_from_a_former_primary_only_while_another_leads()
+    {
+        var former = Given.Replica().LeadBy("c").State(s => s.With(new() { Rewind = RewindState.CheckDue, MayHaveOwnRows = true }));
+        Assert.True(PublishedState.RefusesReaders(former));
+        Assert.Equal(PostgresState.Running, PublishedState.State(former));
+        Assert.False(PublishedState.RefusesReaders(former.Copy().NobodyLeads()));
+        Assert.False(PublishedState.RefusesReaders(former.Copy().Paused()));
+        Assert.False(PublishedState.RefusesReaders(former.Copy().OfStandbyCluster()));
+        Assert.False(PublishedState.RefusesReaders(Given.Replica().LeadBy("c").State(s => s.With(new() { Rewind = RewindState.CheckDue }))));
+    }
+
+    [Fact]
     public void Is_tried_again_after_a_wait_that_doubles_up_to_ten_minutes()
     {
         var waits = Enumerable.Range(1, 9).Select(count => NewCopy.NextAt(Failing(count)) - Given.Now);
