@@ -113,6 +113,30 @@ public class A_standby_cluster
         Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}");
     }
 
+    /// <summary>A rewind that is not possible may cost the data directory. Trouble on another host must not do that.</summary>
+    [Fact]
+    public async Task Is_rewound_later_when_the_checkpoint_of_the_remote_primary_fails()
+    {
+        await using var a = await TestServer.PrimaryAsync();
+        await using var b = await a.ReplicaAsync("b");
+        await a.AskAsync("ALTER ROLE rewinder SUPERUSER");
+        await A_diverged_server.ShareARowAsync(a, b);
+        var readByEachCheckpoint = Path.Combine(b.Options.DataDirectory, "pg_logical", "snapshots");
+        Directory.Delete(readByEachCheckpoint);
+        await A_diverged_server.PromoteAsync(b, checkpoint: false);
+        await a.AskAsync("INSERT INTO t VALUES ('lost')");
+        await a.StopAsync();
+        var remote = Remote(Following("127.0.0.1", $"{b.Options.Port}"));
+
+        var early = await a.Server.RewindAsync(remote, TestServer.Stop);
+        Assert.Equal(RewindOutcome.NotBegun, early.Outcome);
+        Assert.Contains("the checkpoint of the remote primary has failed", early.Detail, StringComparison.Ordinal);
+
+        Directory.CreateDirectory(readByEachCheckpoint);
+        var rewound = await a.Server.RewindAsync(remote, TestServer.Stop);
+        Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}");
+    }
+
     private static JsonObject Following(string? host, string? port) => new()
     {
         ["standby_cluster"] = new JsonObject

@@ -30,9 +30,9 @@ internal sealed class RewindPreparation(ServerContext context)
             await using (session.ConfigureAwait(false))
             {
                 await session.ExecuteAsync("SET statement_timeout = 0").ConfigureAwait(false); // the session has a deadline
-                if (isRemote && !await EnsureCheckpointAsync(session).ConfigureAwait(false))
+                if (isRemote && await EnsureCheckpointAsync(session).ConfigureAwait(false) is { } problem)
                 {
-                    return new(RewindOutcome.NotBegun, "the remote primary has made no checkpoint since its promotion. Wait for it, or run CHECKPOINT there");
+                    return new(RewindOutcome.NotBegun, problem);
                 }
 
                 var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind).ConfigureAwait(false);
@@ -68,20 +68,29 @@ internal sealed class RewindPreparation(ServerContext context)
     }
 
     /// <summary>Before version 16, <c>pg_rewind</c> finds nothing to do until the source has a checkpoint on its new timeline. A superuser may ask for one.</summary>
-    private static async Task<bool> EnsureCheckpointAsync(SqlSession source)
+    /// <returns>Why there is none; null: there is one now.</returns>
+    private static async Task<string?> EnsureCheckpointAsync(SqlSession source)
     {
         if (await source.QueryAsync(PostgresQueries.LacksFirstCheckpoint).ConfigureAwait(false) is not [[true]])
         {
-            return true;
+            return null;
         }
 
         if (await source.QueryAsync(PostgresQueries.IsSuperuser).ConfigureAwait(false) is not [[true]])
         {
-            return false;
+            return "the remote primary has made no checkpoint since its promotion. Wait for it, or run CHECKPOINT there";
         }
 
-        await source.ExecuteAsync("CHECKPOINT").ConfigureAwait(false);
-        return true;
+        try
+        {
+            await source.ExecuteAsync("CHECKPOINT").ConfigureAwait(false);
+            return null;
+        }
+        catch (PostgresException e)
+        {
+            // Its code is the same as for a file that cannot be read. But this may pass, so the data directory must not be given up.
+            return $"the checkpoint of the remote primary has failed. Its log says why ({SqlErrors.Describe(e)})";
+        }
     }
 
     /// <summary>Whether PostgreSQL could not open or read a file. It has no code of its own for some reasons, such as a socket: those are internal errors.</summary>
