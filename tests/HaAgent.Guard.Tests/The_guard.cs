@@ -61,10 +61,11 @@ public sealed class The_guard : GuardOnAThread
     public void Is_woken_when_a_deadline_comes_before_its_next_look()
     {
         Assert.True(_knocks.Hears);
-        _word.GuardLookedAt = Now;
-        _word.TryArm(Now + (60 * Second), Second, leaseId: 1);
+        var now = Now;
+        _word.GuardLookedAt = now;
+        _word.TryArm(now + (60 * Second), Second, leaseId: 1);
         Assert.False(Poll.Wait(_knocks.Descriptor, Poll.In, milliseconds: 0));
-        _word.TryArm(Now + (Second / 2), Second, leaseId: 1);
+        _word.TryArm(now + (Second / 2), Second, leaseId: 1);
         Assert.True(Poll.Wait(_knocks.Descriptor, Poll.In, milliseconds: 0));
         _knocks.Forget();
         Assert.False(Poll.Wait(_knocks.Descriptor, Poll.In, milliseconds: 0));

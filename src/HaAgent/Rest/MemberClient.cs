@@ -15,11 +15,16 @@ internal sealed class MemberClient : IDisposable
     /// <summary>After this time names are looked up again, and certificates are checked again.</summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
+    /// <summary>How long a connection may take to open, the TLS handshake included.</summary>
+    public static readonly TimeSpan UsualConnectTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly TimeSpan _connectTimeout;
     private readonly ILogger _logger;
     private volatile Means _means;
 
-    public MemberClient(CtlOptions settings, ILogger logger)
+    public MemberClient(CtlOptions settings, TimeSpan connectTimeout, ILogger logger)
     {
+        _connectTimeout = connectTimeout;
         _logger = logger;
         _means = new(Client(MemberTls.BetweenAgents(settings with { CertificateFile = null })), ShowsCertificate: false, null);
         Use(settings);
@@ -69,7 +74,7 @@ internal sealed class MemberClient : IDisposable
 
     public void Dispose() => _means.Client.Dispose();
 
-    private static HttpClient Client(SslClientAuthenticationOptions tls)
+    private HttpClient Client(SslClientAuthenticationOptions tls)
     {
         var handler = new SocketsHttpHandler
         {
@@ -77,7 +82,7 @@ internal sealed class MemberClient : IDisposable
             UseCookies = false,
             AllowAutoRedirect = false,
             ActivityHeadersPropagator = null,
-            ConnectTimeout = TimeSpan.FromSeconds(2), // the TLS handshake included
+            ConnectTimeout = _connectTimeout,
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60), // below the server's own patience
             PooledConnectionLifetime = ConnectionLifetime,
             MaxConnectionsPerServer = 4,

@@ -35,11 +35,12 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
     private long _lookAgainAt;
 
     /// <param name="settings">See <see cref="Use"/>.</param>
-    public PeersOverHttp(TimeProvider clock, ILoggerFactory logs, CtlOptions settings)
+    /// <param name="connectTimeout">The HTTP client measures it by the system's clock; null: <see cref="MemberClient.UsualConnectTimeout"/>.</param>
+    public PeersOverHttp(TimeProvider clock, ILoggerFactory logs, CtlOptions settings, TimeSpan? connectTimeout = null)
     {
         _clock = clock;
         _logger = logs.CreateLogger("HaAgent.Peers");
-        _client = new(settings, _logger);
+        _client = new(settings, connectTimeout ?? MemberClient.UsualConnectTimeout, _logger);
     }
 
     /// <summary>What the next request shows to the other members: user and password, and a certificate.</summary>

@@ -77,7 +77,7 @@ public class Access
     public async Task Is_denied_to_addresses_outside_the_list(string list, int expected)
     {
         var options = RunningApi.Options with { Allowlist = [.. list.Split(',')] };
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), options);
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), options, clock: new PatientClock());
         var answer = await api.AskAsync("POST", "/reload");
         Assert.Equal(expected, answer.Code);
         Assert.Equal(expected == 403 ? "Access is denied" : "reload scheduled", answer.Body);

@@ -1,10 +1,7 @@
-using HaAgent.Configuration.Options;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Rest;
 using HaAgent.Tests.Given;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Rest;
 
@@ -77,14 +74,14 @@ public class Consent
     /// <param name="loop">What the loop does at once with what is asked; null: nobody looks into the mailbox.</param>
     private static async Task<RunningApi> MemberAsync(Action<Ticket>? loop = null)
     {
-        var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock).WithSettings(s => s with { Failsafe = true }));
+        var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock).WithSettings(s => s with { Failsafe = true }), clock: new PatientClock());
         api.Mailbox.Posted += () => loop?.Invoke(api.Mailbox.Open()[0]);
         return api;
     }
 
     private static async Task<ConsentReading> AskAsync(string url, TimeSpan timeout)
     {
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, new CtlOptions());
+        using var peers = Peers.Patient();
         return Assert.Single(await peers.AskConsentAsync([new PeerAddress(new("n1"), url)], Question, timeout, TestContext.Current.CancellationToken));
     }
 }

@@ -139,11 +139,12 @@ public class Health_checks
     [Fact]
     public async Task Stop_saying_primary_by_the_clock_alone_when_authority_ends() // S2
     {
-        var soon = Instant.Now(RunningApi.Clock) + TimeSpan.FromMilliseconds(300);
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock) with { LeaderUntil = soon });
+        var clock = new ManualClock();
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(clock) with { LeaderUntil = Instant.Now(clock) + TimeSpan.FromMilliseconds(300) }, clock: clock);
+        clock.Advance(TimeSpan.FromMilliseconds(299));
         Assert.Equal(200, (await api.AskAsync("OPTIONS", "/primary")).Code);
-        await Eventually.HoldsAsync("/primary to turn 503", TimeSpan.FromSeconds(20), async () => (await api.AskAsync("OPTIONS", "/primary")).Code == 503, TestContext.Current.CancellationToken);
-        Assert.True(Instant.Now(RunningApi.Clock) >= soon);
+        clock.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Equal(503, (await api.AskAsync("OPTIONS", "/primary")).Code);
         Assert.Equal(503, (await api.AskAsync("OPTIONS", "/leader")).Code);
     }
 
@@ -176,12 +177,14 @@ public class Health_checks
     [InlineData(true, true, -600, 200)]
     public async Task Tell_liveness_by_the_plan_of_the_loop(bool paused, bool primary, int nextRunInSeconds, int expected)
     {
-        var node = primary ? Nodes.Primary(RunningApi.Clock) : Nodes.Replica(RunningApi.Clock);
+        var clock = new ManualClock();
+        clock.Advance(TimeSpan.FromHours(1));
+        var node = primary ? Nodes.Primary(clock) : Nodes.Replica(clock);
         node = node.WithSettings(s => s with { Pause = paused }) with
         {
-            NextRun = Instant.Now(RunningApi.Clock) + TimeSpan.FromSeconds(nextRunInSeconds),
+            NextRun = Instant.Now(clock) + TimeSpan.FromSeconds(nextRunInSeconds),
         };
-        await using var api = await RunningApi.StartAsync(node);
+        await using var api = await RunningApi.StartAsync(node, clock: clock);
         var answer = await api.AskAsync("GET", "/liveness");
         Assert.Equal((expected, 0, ""), (answer.Code, answer.Headers.Count, answer.Body));
     }

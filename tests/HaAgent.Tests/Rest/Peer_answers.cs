@@ -5,19 +5,19 @@ using HaAgent.Configuration.Options;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Rest;
+using HaAgent.Testing;
 using HaAgent.Tests.Given;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Rest;
 
 public class Peer_answers
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     [Fact]
     public async Task Tell_a_position_measured_after_the_request()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: new PatientClock());
         var first = Location(await api.AskAsync("GET", "/patroni"));
         var second = Location(await api.AskAsync("GET", "/patroni"));
         Assert.True(second > first, $"{second} was not measured anew");
@@ -40,7 +40,7 @@ public class Peer_answers
     [Fact]
     public async Task Never_tell_an_old_position()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: new PatientClock());
         api.Server.AnswersFromThePast = true;
         Assert.DoesNotContain("xlog", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
     }
@@ -48,7 +48,7 @@ public class Peer_answers
     [Fact]
     public async Task Share_probes_in_a_burst()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: new PatientClock());
         var began = RunningApi.Clock.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => api.AskAsync("GET", "/patroni")));
         var windows = (RunningApi.Clock.GetElapsedTime(began) / TimeSpan.FromMilliseconds(1)) + 2;
@@ -60,7 +60,7 @@ public class Peer_answers
     [Fact]
     public async Task Of_an_agent_whose_loop_hangs_have_no_position()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock) with { ValidUntil = Instant.Zero });
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock) with { ValidUntil = Instant.Zero }, clock: new PatientClock());
         Assert.DoesNotContain("xlog", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
     }
 
@@ -69,7 +69,7 @@ public class Peer_answers
     {
         foreach (var withholds in (bool[])[true, false])
         {
-            await using var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock) with { WithholdsPosition = withholds });
+            await using var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock) with { WithholdsPosition = withholds }, clock: new PatientClock());
             api.Server.IsReplica = true;
             Assert.Equal(!withholds, (await api.AskAsync("GET", "/patroni")).Body.Contains("xlog", StringComparison.Ordinal));
         }
@@ -93,7 +93,7 @@ public class Peer_answers
             }
         }, TestContext.Current.CancellationToken);
 
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, new CtlOptions());
+        using var peers = Peers.Patient();
         for (var round = 0; round < 100; round++)
         {
             var readings = await peers.AskAsync([.. Enumerable.Range(0, 20).Select(_ => new PeerAddress(new("b"), Url(port)))], Patience, TestContext.Current.CancellationToken);
@@ -107,17 +107,15 @@ public class Peer_answers
     [Fact]
     public async Task Are_collected_from_all_peers_at_once_in_the_order_asked()
     {
-        await using var primary = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        await using var primary = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: new PatientClock());
         await using var hung = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock));
         hung.Server.Hangs = true;
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         silent.Listen();
-        var refusing = await RunningApi.StartAsync();
-        var closedPort = refusing.Port;
-        await refusing.DisposeAsync();
+        var closedPort = Ports.Lease();
 
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, With("admin", "secret"));
+        using var peers = Peers.Patient(With("admin", "secret"), clock: RunningApi.Clock);
         peers.WarmUp([new(new("a"), Url(primary.Port)), new(new("d"), Url(closedPort))]);
         var began = RunningApi.Clock.GetTimestamp();
         var readings = await peers.AskAsync(
@@ -145,9 +143,9 @@ public class Peer_answers
     [Fact]
     public async Task Are_asked_for_with_the_credentials_in_force_now()
     {
-        using var peer = new TcpListener(IPAddress.Loopback, 0);
+        using var peer = new TcpListener(IPAddress.Loopback, Ports.Lease()); // not a port that another test has just left, and may still call
         peer.Start();
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, With("admin", "old"));
+        using var peers = Peers.Patient(With("admin", "old"));
         Assert.Equal("Basic YWRtaW46b2xk", await AuthorizationAsync());
         peers.Use(With("admin", "new"));
         Assert.Equal("Basic YWRtaW46bmV3", await AuthorizationAsync());

@@ -10,7 +10,6 @@ using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using HaAgent.Tests.Given;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Rest;
 
@@ -37,7 +36,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
     public async Task Need_a_certificate_where_one_is_required_and_a_reload_brings_it()
     {
         await using var api = await StartAsync(ClientVerification.Required, _files);
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, new CtlOptions());
+        using var peers = Peers.Patient();
         Assert.Equal(AliveButUnheard, await AskAsync(api, peers));
         peers.Use(Own());
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, peers));
@@ -60,7 +59,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
     {
         await using var api = await StartAsync(ClientVerification.Required, _files);
         using var log = new WrittenLog();
-        using var peers = new PeersOverHttp(RunningApi.Clock, log, Own() with { CaCertificateFile = TestCertificates.Create(Path.Combine(_folder.Path, "foreign")).Authority });
+        using var peers = Peers.Patient(Own() with { CaCertificateFile = TestCertificates.Create(Path.Combine(_folder.Path, "foreign")).Authority }, log);
         var cluster = ClusterState.Empty with
         {
             Members = [new Member { Name = new("b"), ApiUrl = Url(api) }, new Member { Name = Nodes.Self, ApiUrl = $"https://127.0.0.1:{Ports.Lease()}/patroni" }],
@@ -104,7 +103,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
         await File.WriteAllTextAsync(file, certificate.ExportCertificatePem() + "\n" + key.ExportPkcs8PrivateKeyPem(), TestContext.Current.CancellationToken);
 
         var tls = new RestTlsOptions(file, null, null, _files.Authority, null, ClientVerification.Optional);
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls });
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls }, clock: new PatientClock());
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, new CtlOptions()));
         Assert.Equal(AliveButUnheard, await AskAsync(api, Own())); // it verifies, and knows no such issuer
 
@@ -122,7 +121,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
     public async Task Are_asked_of_a_member_of_the_same_name_before_joining_and_any_answer_counts()
     {
         await using var api = await StartAsync(ClientVerification.Required, _files);
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, Own());
+        using var peers = Peers.Patient(Own());
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
         Assert.False(await peers.AnotherAnswersAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop)); // it is this very process
         Assert.False(await peers.AnotherAnswersAsync(new($"https://127.0.0.1:{Ports.Lease()}/patroni"), patience, stop));
@@ -131,7 +130,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
         Assert.True(await peers.AnotherAnswersAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop));
 
         // A namesake that refuses this host's certificate is there all the same.
-        using var unarmed = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, new CtlOptions());
+        using var unarmed = Peers.Patient();
         Assert.True(await unarmed.AnotherAnswersAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
     }
 
@@ -150,7 +149,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
             }
         }, TestContext.Current.CancellationToken);
         var url = $"https://127.0.0.1:{((IPEndPoint)proxy.LocalEndpoint).Port}/patroni";
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, Own());
+        using var peers = Peers.Patient(Own());
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
         Assert.False(await peers.AnotherAnswersAsync(new(url), patience, stop));
         Assert.Equal(new PeerAnswer.Unreachable(PeerSilence.TimedOut), (await peers.AskAsync([new(new("b"), url)], patience, stop))[0].Answer);
@@ -160,7 +159,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
 
     private static async Task<PeerAnswer> AskAsync(RunningApi api, CtlOptions settings)
     {
-        using var peers = new PeersOverHttp(RunningApi.Clock, NullLoggerFactory.Instance, settings);
+        using var peers = Peers.Patient(settings);
         return await AskAsync(api, peers);
     }
 
@@ -173,7 +172,8 @@ public sealed class Peer_answers_under_TLS : IDisposable
 
     private static Task<RunningApi> StartAsync(ClientVerification verification, TestCertificates files) => RunningApi.StartAsync(
         Nodes.Primary(RunningApi.Clock),
-        RunningApi.Options with { Tls = new(files.ServerCertificate, files.ServerKey, null, files.Authority, null, verification) });
+        RunningApi.Options with { Tls = new(files.ServerCertificate, files.ServerKey, null, files.Authority, null, verification) },
+        clock: new PatientClock());
 
     private CtlOptions Own() => new()
     {

@@ -7,12 +7,8 @@ using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary>These measure, so they run alone.</summary>
-[CollectionDefinition(DisableParallelization = true)]
-public class Measurements;
-
 /// <summary>Figures are printed, not asserted: the machine is shared. What is asserted is that every check gets its answer.</summary>
-[Collection(typeof(Measurements))]
+[Collection(typeof(Alone))]
 public class Slow_clients
 {
     private static readonly byte[] Check = "OPTIONS /primary HTTP/1.0\r\n\r\n"u8.ToArray();

@@ -16,7 +16,7 @@ namespace HaAgent.Tests.Runtime;
 public sealed class A_name_that_two_may_have : IDisposable
 {
     private readonly TaskCompletionSource _store = new();
-    private readonly PeersOverHttp _peers = new(RunningApi.Clock, NullLoggerFactory.Instance, new CtlOptions());
+    private readonly PeersOverHttp _peers = Peers.Patient();
     private bool? _isUnclear;
 
     public void Dispose() => _peers.Dispose();

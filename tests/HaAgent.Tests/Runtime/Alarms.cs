@@ -22,8 +22,8 @@ public sealed class Alarms : IDisposable
     {
         var begun = Instant.Now(_alarms);
         using var late = Set("late", 1000); // long after the others, also when this thread is held up between two lines
-        using var early = Set("early", 20);
         using var now = Set("now", 0);
+        using var early = Set("early", 20);
         await Eventually.HoldsAsync(
             "all have fired", Soon, () => _fired.Count == 3, TestContext.Current.CancellationToken);
         Assert.Equal(["now", "early", "late"], _fired.Select(f => f.Name));

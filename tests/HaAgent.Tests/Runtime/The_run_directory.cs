@@ -8,7 +8,8 @@ using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Runtime;
 
-[Collection(nameof(FullDisk))]
+/// <summary>A process that another test starts has a copy of each lock, until it has loaded its program.</summary>
+[Collection(typeof(Alone))]
 public class The_lock_of_an_agent
 {
     [Fact]
@@ -58,7 +59,7 @@ public class The_lock_of_an_agent
     }
 }
 
-[Collection(nameof(FullDisk))]
+[Collection(typeof(Alone))]
 public class The_deadline_of_the_lease_guard
 {
     [Theory]
@@ -95,6 +96,8 @@ public class The_clock_of_the_agent
     }
 }
 
+/// <summary>Until the pool has started hundreds of threads, the tests beside these would get none.</summary>
+[Collection(typeof(Alone))]
 public class The_process
 {
     [Fact]
