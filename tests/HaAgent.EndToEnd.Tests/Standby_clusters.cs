@@ -113,6 +113,7 @@ public class Standby_clusters : ClusterTest
         await lost.LoseHostAsync();
         await remote.QueryAsync("CREATE TABLE later AS SELECT 'kept' AS what");
         await TestCluster.WaitUntilCaughtUpAsync(remote, [left], Patience);
+        await Eventually.HoldsAsync($"{left.Name} is the standby leader", Patience, async () => await left.Rest.CheckAsync("/standby-leader") == 200);
         Assert.Equal([], await west.WritableAsync());
 
         await remote.LoseHostAsync();
