@@ -26,6 +26,7 @@ internal sealed class KeyCache(NodeName self)
     /// <summary>All changes up to this revision are in the cache.</summary>
     private long _revision;
     private ClusterState? _state;
+    private ClusterState? _lastParsed;
 
     /// <summary>Raised after a change by somebody else, and after a change that matters whoever made it.</summary>
     public event Action<DcsChange>? Changed;
@@ -48,7 +49,7 @@ internal sealed class KeyCache(NodeName self)
         {
             lock (_lock)
             {
-                return _state ??= ClusterStateParser.Parse(_keys.Values);
+                return _state ??= _lastParsed = ClusterStateParser.Parse(_keys.Values, _lastParsed);
             }
         }
     }

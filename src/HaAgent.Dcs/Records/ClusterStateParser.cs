@@ -12,7 +12,8 @@ public static class ClusterStateParser
         IEnumerable<(string Key, string Value, long ModRevision, long CreateRevision, long Lease)> keys) =>
         Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
 
-    internal static ClusterState Parse(IEnumerable<StoredKey> keys)
+    /// <param name="earlier">Members whose keys are the same as there are not read again; null: all are read.</param>
+    internal static ClusterState Parse(IEnumerable<StoredKey> keys, ClusterState? earlier = null)
     {
         var byName = keys.ToDictionary(key => key.Name, StringComparer.Ordinal);
         StoredKey? Find(string name) => byName.GetValueOrDefault(name);
@@ -23,7 +24,7 @@ public static class ClusterStateParser
             ConfigVersion = new(Find(DcsKeys.Config)?.ModRevision ?? 0),
             InitializeVersion = new(Find(DcsKeys.Initialize)?.ModRevision ?? 0),
             Leader = Find(DcsKeys.Leader) is { } leader ? LeaderRecord.Read(leader) : null,
-            Members = ReadMembers(byName.Values),
+            Members = ReadMembers(byName.Values, earlier),
             Failover = Find(DcsKeys.Failover) is { } failover ? FailoverRecord.Read(failover) : FailoverRequest.None,
             Sync = Find(DcsKeys.Sync) is { } sync ? SyncRecord.Read(sync) : SyncState.Off,
             History = Find(DcsKeys.History) is { } history ? HistoryRecord.Read(history) : null,
@@ -37,14 +38,14 @@ public static class ClusterStateParser
     private static ConfigDocument? ReadConfig(StoredKey key) =>
         TolerantJson.Parse(key.Value, JsonValueKind.Object) is null ? null : new(key.Value, new(key.ModRevision));
 
-    private static ImmutableArray<Member> ReadMembers(IEnumerable<StoredKey> keys)
+    private static ImmutableArray<Member> ReadMembers(IEnumerable<StoredKey> keys, ClusterState? earlier)
     {
         var members = ImmutableArray.CreateBuilder<Member>();
         foreach (var key in keys)
         {
             if (DcsKeys.TryMember(key.Name, out var name))
             {
-                members.Add(MemberRecord.Read(name, key));
+                members.Add(earlier?.Find(name) is { } known && MemberRecord.WasReadFrom(known, key) ? known : MemberRecord.Read(name, key));
             }
         }
 

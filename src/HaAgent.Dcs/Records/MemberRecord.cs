@@ -27,6 +27,10 @@ internal static class MemberRecord
             : member;
     }
 
+    /// <summary>Whether reading the key would give this member again.</summary>
+    public static bool WasReadFrom(Member member, StoredKey key) =>
+        member.KeyVersion == new DcsVersion(key.ModRevision) && member.LeaseId == key.Lease && member.Raw == key.Value;
+
     private static Member Read(Member member, JsonElement record) => member with
     {
         ConnUrl = MemberUrl.WithBrackets(record.Text("conn_url")),
