@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -6,7 +7,7 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Upkeep;
 
 /// <summary>Publishes this member: at once when its state changes, positions alone once a cycle.</summary>
-internal static class MemberRecordDuty
+internal static partial class MemberRecordDuty
 {
     private static readonly TimeSpan MissingAgain = TimeSpan.FromSeconds(1);
 
@@ -28,8 +29,7 @@ internal static class MemberRecordDuty
             return null;
         }
 
-        var news = v.State.UpkeepDone.MemberWritten is not { } before || WithoutPositions(before) != WithoutPositions(json);
-        return missing || news || IsTime(v, v.State.UpkeepDone.MemberWrittenAt) ? new Duty.WriteMember(json) : null;
+        return missing || IsTime(v, v.State.UpkeepDone.MemberWrittenAt) || IsNews(v.State.UpkeepDone.MemberWritten, json) ? new Duty.WriteMember(json) : null;
     }
 
     public static string Json(NodeView v, NodeIdentity identity)
@@ -72,6 +72,8 @@ internal static class MemberRecordDuty
     };
 
     // Positions change with every write of every client; what else changes is news.
-    private static string WithoutPositions(string json) =>
-        System.Text.RegularExpressions.Regex.Replace(json, "\"(xlog_location|replay_lsn|receive_lsn|copied_bytes)\":[0-9]+,?", "");
+    private static bool IsNews(string? before, string json) => before is null || Positions().Replace(before, "") != Positions().Replace(json, "");
+
+    [GeneratedRegex("\"(?:xlog_location|replay_lsn|receive_lsn|copied_bytes)\":[0-9]+,?")]
+    private static partial Regex Positions();
 }

@@ -21,8 +21,15 @@ internal static class SlotsDuty
             return null;
         }
 
+        // On a primary at once when a member comes or goes; the rest once a cycle.
+        var isTime = MemberRecordDuty.IsTime(v, v.State.UpkeepDone.SlotsChangedAt);
+        if (!isTime && (sql.InRecovery || v.At < (v.State.UpkeepDone.SlotsChangedAt ?? default) + TimeSpan.FromSeconds(1)))
+        {
+            return null;
+        }
+
         var changes = v.Cluster is { } cluster && !FailsafeView.GoesByMembers(v) ? Changes(v, sql, cluster) : WithoutStore(v, sql);
-        return !changes.IsEmpty && IsDue(v, sql, changes) ? new Duty.ChangeSlots(changes) : null;
+        return changes.Any(change => isTime || change is SlotChange.CreatePhysical) ? new Duty.ChangeSlots(changes) : null;
     }
 
     /// <summary>Nothing is under way that the server is needed for.</summary>
@@ -106,11 +113,6 @@ internal static class SlotsDuty
                select new SlotChange.Advance(slot.Name, to),
         ];
     }
-
-    // On a primary at once when a member comes or goes; the rest once a cycle.
-    private static bool IsDue(NodeView v, SqlReading.Answered sql, ImmutableArray<SlotChange> changes) =>
-        MemberRecordDuty.IsTime(v, v.State.UpkeepDone.SlotsChangedAt)
-        || (!sql.InRecovery && changes.Any(change => change is SlotChange.CreatePhysical) && v.At >= (v.State.UpkeepDone.SlotsChangedAt ?? default) + TimeSpan.FromSeconds(1));
 
     /// <summary>
     /// Its user streamed from here and does so no more. What the slot still holds back would stay for ever: with
