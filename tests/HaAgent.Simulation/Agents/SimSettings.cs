@@ -8,9 +8,8 @@ namespace HaAgent.Simulation.Agents;
 internal sealed class SimSettings : ISettingsSource
 {
     private readonly Func<LocalSettings> _file;
-    private readonly string _bootstrap;
     private LocalSettings _local;
-    private JsonObject? _dynamic;
+    private JsonObject _dynamic;
     private long _serial = 1;
 
     /// <param name="bootstrap">What a founder writes to the store, JSON.</param>
@@ -18,16 +17,16 @@ internal sealed class SimSettings : ISettingsSource
     /// <param name="file">Reads the configuration file.</param>
     public SimSettings(string bootstrap, string? saved, Func<LocalSettings> file)
     {
-        _bootstrap = bootstrap;
         _file = file;
         _local = file();
         _dynamic = JsonNode.Parse(saved ?? bootstrap)!.AsObject();
+        DynamicJson = _dynamic.ToJsonString();
         Current = Read() ?? HaSettings.Default;
     }
 
     public HaSettings Current { get; private set; }
 
-    public string DynamicJson => _dynamic?.ToJsonString() ?? _bootstrap;
+    public string DynamicJson { get; private set; }
 
     public void Accept(ConfigDocument document)
     {
@@ -41,6 +40,7 @@ internal sealed class SimSettings : ISettingsSource
         if (Read() is { } settings)
         {
             Current = settings;
+            DynamicJson = json.ToJsonString();
         }
         else
         {
