@@ -32,28 +32,39 @@ internal static class Tales
     /// <returns>What was decided.</returns>
     private static IReadOnlyCollection<Deed> PlayOnce(string folder, string transcript, ulong seed)
     {
-        var lines = new Queue<string>();
-        var player = new Player(Transcript.Parse(File.ReadAllText(Path.Combine(PathOf(folder), $"{transcript}.txt"))), seed)
+        var player = PlayerOf(folder, transcript, seed);
+        if (Failure(player) is { } failure)
         {
-            Listener = line =>
-            {
-                lines.Enqueue(line);
-                if (lines.Count > 60)
-                {
-                    lines.Dequeue();
-                }
-            },
-        };
-        try
-        {
-            player.Play();
-        }
-        catch (TranscriptException e)
-        {
-            Assert.Fail($"{transcript}, seed {seed}: {e.Message}\n{string.Join('\n', lines)}");
+            Assert.Fail($"{transcript}, seed {seed}: {failure}\n{string.Join('\n', Journal(folder, transcript, seed).TakeLast(60))}");
         }
 
         return [.. player.Decided];
+    }
+
+    /// <summary>The lines cost more time than the tale. So it is played again for them, and the seed makes it the same.</summary>
+    public static IReadOnlyList<string> Journal(string folder, string transcript, ulong seed)
+    {
+        var lines = new List<string>();
+        var player = PlayerOf(folder, transcript, seed);
+        player.Listener = lines.Add;
+        return Failure(player) is { } failure ? [.. lines, failure] : lines;
+    }
+
+    private static Player PlayerOf(string folder, string transcript, ulong seed) =>
+        new(Transcript.Parse(File.ReadAllText(Path.Combine(PathOf(folder), $"{transcript}.txt"))), seed);
+
+    /// <returns>Null: the tale has ended well.</returns>
+    private static string? Failure(Player player)
+    {
+        try
+        {
+            player.Play();
+            return null;
+        }
+        catch (TranscriptException e)
+        {
+            return e.Message;
+        }
     }
 
     private static string PathOf(string folder) => Path.Combine(AppContext.BaseDirectory, folder);
