@@ -551,13 +551,16 @@ check() {
   need_servers
   local started
   started=$(now)
-  shellcheck build.sh .ci/run tests/HaAgent.Bench/patroni.sh
+  shellcheck build.sh .ci/run tests/HaAgent.Bench/patroni.sh &
+  local checker=$!
   check_whitespace
   build
+  wait "$checker"
   mkdir -p "$results"
   begin_run
-  # A few histories and each tale once; `test` and `sim` play the many.
-  HAAGENT_SIM_HISTORIES=${HAAGENT_SIM_HISTORIES:-10} HAAGENT_SIM_SEEDS=${HAAGENT_SIM_SEEDS:-1} fast "${fast_tests[@]}" HaAgent.Simulation.Tests
+  # A few histories, each tale once, and the planner up to four nodes; `test` and `sim` do the rest.
+  HAAGENT_SMALL_MODELS=yes HAAGENT_SIM_HISTORIES=${HAAGENT_SIM_HISTORIES:-3} HAAGENT_SIM_SEEDS=${HAAGENT_SIM_SEEDS:-1} \
+    fast "${fast_tests[@]}" HaAgent.Simulation.Tests
   say "check took $(since "$started")"
   verdict
 }

@@ -123,8 +123,9 @@ public sealed class The_log_of_the_simulated_etcd
     [Fact]
     public void Is_played_the_same_way_again_from_the_same_seed()
     {
-        Assert.Equal(Play(5), Play(5));
-        Assert.NotEqual(Play(5), Play(6));
+        var first = Play(5);
+        Assert.Equal(first, Play(5));
+        Assert.NotEqual(first, Play(6));
     }
 
     /// <summary>The model itself: whatever happens to it, what it has answered stays, and reads never go back.</summary>

@@ -7,7 +7,7 @@ internal static class Extent
 {
     public static int Histories { get; } = Of("HAAGENT_SIM_HISTORIES", 1000);
 
-    /// <summary>Of each tale, at most.</summary>
+    /// <summary>Of each tale, and of the histories that are played twice, at most.</summary>
     public static int Seeds { get; } = Of("HAAGENT_SIM_SEEDS", int.MaxValue);
 
     private static int Of(string variable, int otherwise) =>

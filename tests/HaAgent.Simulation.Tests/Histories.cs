@@ -23,11 +23,13 @@ public class Histories
         var covered = Extent.Histories < EnoughToJudgeCoverage || CoverageRules.Check(campaign, report);
         TestContext.Current.SendDiagnosticMessage(report.ToString());
         Assert.True(campaign.Failed.Count == 0 && covered, report.ToString());
+        Assert.Distinct(campaign.Hashes.Values); // each seed is another history
     }
 
+    public static TheoryData<ulong> RepeatedSeeds => [.. new ulong[] { 8, 7 }.Take(Extent.Seeds)];
+
     [Theory]
-    [InlineData(7)]
-    [InlineData(8)]
+    [MemberData(nameof(RepeatedSeeds))]
     public void Of_one_seed_are_the_same_to_the_byte(ulong seed)
     {
         static string Journal(ulong seed)
@@ -40,7 +42,4 @@ public class Histories
         Assert.NotEmpty(first);
         Assert.Equal(first, Journal(seed));
     }
-
-    [Fact]
-    public void Of_two_seeds_differ() => Assert.NotEqual(Outcome.Of(11).Outcome.Hash, Outcome.Of(12).Outcome.Hash);
 }

@@ -8,7 +8,7 @@ namespace HaAgent.Simulation.Tests;
 
 public class The_events_of_a_node
 {
-    private static readonly int Histories = Math.Clamp(Extent.Histories / 5, 4, 200);
+    private static readonly int Histories = Math.Clamp(Extent.Histories / 5, 2, 200);
 
     /// <summary>So whoever has the events can tell why a node believed what it did.</summary>
     [Fact]

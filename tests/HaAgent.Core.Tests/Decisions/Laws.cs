@@ -17,8 +17,11 @@ public class Laws
     public void Every_view_has_a_decision_and_an_equal_one_has_the_same() =>
         ForMany((seed, view) =>
         {
-            var (first, second) = (Decider.Decide(view).ToString(), Decider.Decide(Equal(view)).ToString());
-            Assert.True(first == second, $"seed {seed}: {first}, then {second}");
+            var (first, second) = (Decider.Decide(view), Decider.Decide(Equal(view)));
+            if (first != second && first.ToString() != second.ToString()) // lists are equal only to themselves
+            {
+                Assert.Fail($"seed {seed}: {first}, then {second}");
+            }
         });
 
     [Fact]

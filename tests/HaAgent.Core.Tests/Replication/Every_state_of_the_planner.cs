@@ -23,11 +23,11 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
 
     private readonly record struct Wish(MemberSet Active, int Wanted, bool EachConfirms, bool IsStrict);
 
+    /// <summary>Five nodes take most of the time, so <c>./build.sh check</c> leaves them to <c>./build.sh test</c>.</summary>
+    public static TheoryData<int> Sizes => Environment.GetEnvironmentVariable("HAAGENT_SMALL_MODELS") is null ? [2, 3, 4, 5] : [2, 3, 4];
+
     [Theory]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
-    [InlineData(5)]
+    [MemberData(nameof(Sizes))]
     public void Can_only_elect_who_has_every_commit(int nodes)
     {
         var others = nodes - 1;
