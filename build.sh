@@ -16,7 +16,7 @@ readonly postgres_promises=(-class '*.A_diverged_primary' -class '*.A_subscripti
 # What a version of etcd may change: the store's contract, TLS, users, and a lease whose leader stands still.
 readonly etcd_promises=(-method '*.Tests.Etcd.*' -method '*.The_connection_to_etcd.*' -method '*.Let_a_renewal_succeed_within_the_lease_*')
 
-# No build server may outlive this script, and nobody is there to read a banner.
+# No build server may outlive this script (see with_one_compiler), and nobody is there to read a banner.
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false
 export DOTNET_CLI_UI_LANGUAGE=en
 # Compilers and tests end too soon to gain by measuring themselves. And a thread that spins while it waits takes the processor from the servers.
@@ -146,11 +146,17 @@ need_everything() {
 
 # --- build --------------------------------------------------------------------------------------------------------------
 
+# with_one_compiler COMMAND...: all its projects share one process of the compiler, which ends afterwards. A new one spends most of its time on warming up.
+with_one_compiler() (
+  trap 'dotnet build-server shutdown --vbcscompiler </dev/null >/dev/null' EXIT
+  UseSharedCompilation=true "$@"
+)
+
 # Runs a command of the SDK without a word, unless it fails.
 quietly() {
   local log
   log=$(mktemp)
-  if ! dotnet "$@" --configuration Release --verbosity quiet -nodeReuse:false --disable-build-servers -terminalLogger:off \
+  if ! dotnet "$@" --configuration Release --verbosity quiet -nodeReuse:false -terminalLogger:off \
     </dev/null >"$log" 2>&1; then
     grep -E ': (error|warning) ' "$log" | sort -u >&2 || cat "$log" >&2
     rm -f "$log"
@@ -167,8 +173,19 @@ quietly() {
 build() {
   local started
   started=$(now)
-  quietly build "${1:-HaAgent.sln}"
+  with_one_compiler quietly build "${1:-HaAgent.sln}"
   say "built in $(since "$started")"
+}
+
+# compile_natively FOLDER PROJECT...
+compile_natively() {
+  local folder=$1 project
+  shift
+  for project in "$@"; do
+    quietly publish "$project" --runtime linux-x64 --self-contained -p:PublishAot=true -p:IlcTreatWarningsAsErrors=false \
+      -p:InvariantGlobalization=true -p:DebugType=none -p:StaticWebAssetsEnabled=false -p:RunAnalyzers=false \
+      -p:NuGetLockFilePath=obj/publish.lock.json --output "$folder" # the compiler is not among the packages of a plain build
+  done
 }
 
 publish() {
@@ -177,14 +194,10 @@ publish() {
   if is_published; then
     return
   fi
-  local started project
+  local started
   started=$(now)
   rm -rf "$published"
-  for project in HaAgent HaAgent.GuardProgram HaAgent.Ctl; do
-    quietly publish "src/$project" --runtime linux-x64 --self-contained -p:PublishAot=true -p:IlcTreatWarningsAsErrors=false \
-      -p:InvariantGlobalization=true -p:DebugType=none -p:StaticWebAssetsEnabled=false -p:RunAnalyzers=false \
-      -p:NuGetLockFilePath=obj/publish.lock.json --output "$published" # the compiler is not among the packages of a plain build
-  done
+  with_one_compiler compile_natively "$published" src/HaAgent src/HaAgent.GuardProgram src/HaAgent.Ctl
   say "published haagent, haagent-guard and haagentctl to artifacts/publish in $(since "$started")"
 }
 
@@ -622,6 +635,12 @@ bench() {
 
 sim() {
   need_dotnet
+  # A native program plays the same histories much faster, which is worth a minute or two of compiling for a long series.
+  if [[ ${1:-} =~ ^[1-9][0-9]*$ ]] && (($1 >= 1000)); then
+    need_linker
+    with_one_compiler compile_natively "$root/artifacts/simulator" tests/HaAgent.Simulation
+    exec artifacts/simulator/HaAgent.Simulation "$@"
+  fi
   build tests/HaAgent.Simulation >/dev/null
   exec tests/HaAgent.Simulation/bin/Release/net10.0/HaAgent.Simulation "$@"
 }
@@ -648,7 +667,6 @@ spoil() {
 
 # Each mutant is built in a copy of the tree, and must be caught within a thousand seeds.
 mutants() {
-  need_dotnet
   local tree=$root/artifacts/mutants name file escaped=() names=("$@")
   ((${#names[@]})) || mapfile -t names < <(sed -n 's/^name: //p' eng/mutants.txt)
   rm -rf "$tree"
@@ -768,7 +786,10 @@ main() {
       esac
       ;;
     sim) sim "$@" ;;
-    mutants) mutants "$@" ;;
+    mutants)
+      need_dotnet
+      with_one_compiler mutants "$@"
+      ;;
     publish) publish "$@" ;;
     decisions) decisions ;;
     man) man_page ;;
