@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -26,12 +27,14 @@ public class Peer_answers
     [Fact]
     public async Task Have_no_position_when_the_server_hangs_and_still_come_in_time() // S6
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        var clock = new NotingClock();
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: clock);
         api.Server.Hangs = true;
         var began = RunningApi.Clock.GetTimestamp();
         var answers = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => api.AskAsync("GET", "/patroni")));
         var took = RunningApi.Clock.GetElapsedTime(began);
         TestContext.Current.TestOutputHelper?.WriteLine($"20 answers of a hung server took {took.TotalMilliseconds:0} ms");
+        Assert.True(clock.Limits.Max() < TimeSpan.FromSeconds(2), $"the others wait 2 s, and this member waits {clock.Limits.Max()} for its server");
         Assert.All(answers, a => Assert.Equal(200, a.Code));
         Assert.All(answers, a => Assert.DoesNotContain("xlog", a.Body, StringComparison.Ordinal));
         Assert.All(answers, a => Assert.StartsWith("{\"state\": \"unknown\", \"role\": \"primary\"", a.Body, StringComparison.Ordinal));
@@ -200,4 +203,16 @@ public class Peer_answers
 
     private static ulong Location(RawAnswer answer) =>
         JsonDocument.Parse(answer.Body).RootElement.GetProperty("xlog").GetProperty("location").GetUInt64();
+
+    /// <summary>How long the product is willing to wait does not depend on how busy the machine is.</summary>
+    private sealed class NotingClock : TimeProvider
+    {
+        public ConcurrentQueue<TimeSpan> Limits { get; } = [];
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Limits.Enqueue(dueTime);
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
+    }
 }
