@@ -273,6 +273,20 @@ public sealed class A_stored_record
         Assert.Equal("""{"a": 1, "b": [1, 2]}""", JsonText.Spaced(JsonNode.Parse("""{"a":1,"b":[1,2]}""")));
     }
 
+    /// <summary>After a restore of etcd, the same revision can hold something else.</summary>
+    [Fact]
+    public void Of_a_member_is_read_again_when_anything_about_its_key_has_changed()
+    {
+        var key = new StoredKey("members/a", """{"state":"running"}""", ModRevision: 7, CreateRevision: 5, Lease: 1);
+        var earlier = ClusterStateParser.Parse([key]);
+        Member After(StoredKey now) => Assert.Single(ClusterStateParser.Parse([now], earlier).Members);
+
+        Assert.Same(earlier.Members[0], After(key));
+        Assert.Equal("stopped", After(key with { Value = """{"state":"stopped"}""" }).State);
+        Assert.Equal(new DcsVersion(8), After(key with { ModRevision = 8 }).KeyVersion);
+        Assert.Equal(2, After(key with { Lease = 2 }).LeaseId);
+    }
+
     private static Member Member(string value) => Assert.Single(Parse(("members/a", value)).Members);
 
     private static ClusterState Parse(params (string Key, string Value)[] keys) =>
