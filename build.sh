@@ -16,7 +16,7 @@ readonly postgres_promises=(-class '*.A_diverged_primary' -class '*.A_subscripti
 # What a version of etcd may change: the store's contract, TLS, users, and a lease whose leader stands still.
 readonly etcd_promises=(-method '*.Tests.Etcd.*' -method '*.The_connection_to_etcd.*' -method '*.Let_a_renewal_succeed_within_the_lease_*')
 
-# No build server may outlive this script (see with_one_compiler), and nobody is there to read a banner.
+# No build server may outlive this script (see share_compiler), and nobody is there to read a banner.
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false
 export DOTNET_CLI_UI_LANGUAGE=en
 # Compilers and tests end too soon to gain by measuring themselves. And a thread that spins while it waits takes the processor from the servers.
@@ -146,10 +146,15 @@ need_everything() {
 
 # --- build --------------------------------------------------------------------------------------------------------------
 
-# with_one_compiler COMMAND...: all its projects share one process of the compiler, which ends afterwards. A new one spends most of its time on warming up.
+# From here on all projects share one process of the compiler, which ends with this shell. A new one spends most of its time on warming up.
+share_compiler() {
+  trap 'dotnet build-server shutdown --vbcscompiler </dev/null >/dev/null || say "The compiler could not be ended. It ends by itself when it is idle." >&2' EXIT
+  export UseSharedCompilation=true
+}
+
 with_one_compiler() (
-  trap 'dotnet build-server shutdown --vbcscompiler </dev/null >/dev/null' EXIT
-  UseSharedCompilation=true "$@"
+  share_compiler
+  "$@"
 )
 
 # Runs a command of the SDK without a word, unless it fails.
@@ -667,6 +672,8 @@ spoil() {
 
 # Each mutant is built in a copy of the tree, and must be caught within a thousand seeds.
 mutants() {
+  need_dotnet
+  share_compiler
   local tree=$root/artifacts/mutants name file escaped=() names=("$@")
   ((${#names[@]})) || mapfile -t names < <(sed -n 's/^name: //p' eng/mutants.txt)
   rm -rf "$tree"
@@ -786,10 +793,7 @@ main() {
       esac
       ;;
     sim) sim "$@" ;;
-    mutants)
-      need_dotnet
-      with_one_compiler mutants "$@"
-      ;;
+    mutants) mutants "$@" ;;
     publish) publish "$@" ;;
     decisions) decisions ;;
     man) man_page ;;
