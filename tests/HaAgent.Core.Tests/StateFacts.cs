@@ -55,7 +55,7 @@ internal sealed class StateFacts
     public Instant? PrimaryStartedAt { set => Set(nameof(NodeState.Server), nameof(ServerState.PrimaryStartedAt), value); }
     public int ShortLives { set => Set(nameof(NodeState.Server), nameof(ServerState.ShortLives), value); }
     public Instant? RepairFailedAt { set => Set(nameof(NodeState.Server), nameof(ServerState.RepairFailedAt), value); }
-    public (int Count, NodeName Leader, TimeSpan Took) FailedCopies { set => Set(nameof(NodeState.Server), nameof(ServerState.FailedCopies), value); }
+    public FailedCopies FailedCopies { set => Set(nameof(NodeState.Server), nameof(ServerState.FailedCopies), value); }
     public bool RoleEstablished { set => Set(nameof(NodeState.Server), nameof(ServerState.HasAnswered), value); }
     public bool HasJoined { set => Set(nameof(NodeState.Store), nameof(StoreState.HasJoined), value); }
     public Timeline ReservedTimeline { set => Set(nameof(NodeState.Promotion), nameof(PromotionState.Reserved), value); }

@@ -15,7 +15,7 @@ public sealed partial record NodeState
             this with { Lineage = Lineage.Copied(), Server = Server.StartedOnCopy() },
         (JobSpec.BaseBackup, _) when Operation is { CreatesCluster: true } => this, // what it has left is removed at once
         (JobSpec.BaseBackup, JobResult.Started failed) => DidNotStart(asPrimary: false, failed.Detail, ended.At).RepairFailed(ended.At),
-        (JobSpec.BaseBackup, JobResult.Failed) => this with { Server = Server.CopyFailed(ended.At, Store.LastLed?.LeaderName ?? NodeName.Nobody, ended.Took) },
+        (JobSpec.BaseBackup, JobResult.Failed) => this with { Server = Server.CopyFailed(ended.At, Store.LastLed?.LeaderName ?? NodeName.Nobody, ended.Took, ended.Settings.LoopWait) },
         (JobSpec.BaseBackup, _) => RepairFailed(ended.At), // called off
         (JobSpec.StartPrimary or JobSpec.StartReplica, _) => AfterStart(ended.Job is JobSpec.StartPrimary, ended.Result, ended.At),
         (JobSpec.PrePromote, JobResult.Done) => this with { Promotion = Promotion.Came(PromotionStep.Agreed) },

@@ -10,31 +10,9 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 internal static class NewCopy
 {
-    /// <summary>A source that is left alone ten times as long as it was used has rest enough.</summary>
-    private const int RestPerTry = 10;
-
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(10);
-
-    /// <summary>
-    /// When the next one may begin. Each that fails may have cost the source a whole copy, so the wait doubles, up to ten minutes. A try that
-    /// failed at once has cost nothing, and is repeated soon. A new leader is tried after one <c>loop_wait</c>. Null: at once.
-    /// </summary>
-    public static Instant? NextAt(NodeView v)
-    {
-        if (v.State.Server.RepairFailedAt is not { } failedAt)
-        {
-            return null;
-        }
-
-        var (wait, copies) = (v.Settings.LoopWait, v.State.Server.FailedCopies);
-        var longest = TimeSpan.FromTicks(Math.Min(copies.Took.Ticks * RestPerTry, LongestWait.Ticks));
-        for (var failed = copies.Leader == v.LeaderName() ? copies.Count : 0; failed > 1 && wait < longest; failed--)
-        {
-            wait = TimeSpan.FromTicks(Math.Min(wait.Ticks * 2, longest.Ticks));
-        }
-
-        return failedAt + wait;
-    }
+    /// <summary>When the next one may begin; null: at once. A new leader is tried after one <c>loop_wait</c>.</summary>
+    public static Instant? NextAt(NodeView v) =>
+        v.State.Server.RepairFailedAt + (v.State.Server.FailedCopies is { Count: > 1 } copies && copies.Leader == v.LeaderName() ? copies.Wait : v.Settings.LoopWait);
 
     /// <summary>From a running member tagged <c>clonefrom</c> that does not lead, else from the leader; null: nobody leads, or the last try has just failed.</summary>
     /// <param name="leaderOnly">From nobody else, and by pg_basebackup.</param>

@@ -48,8 +48,7 @@ public sealed record ServerState
     /// <summary>Creating or repairing the data directory last failed then.</summary>
     public Instant? RepairFailedAt { get; private init; }
 
-    /// <summary>How many copies have failed in a row, who led the cluster at the last one, and how long that one took.</summary>
-    public (int Count, NodeName Leader, TimeSpan Took) FailedCopies { get; private init; }
+    public FailedCopies FailedCopies { get; private init; }
 
     /// <summary>Some role was established in this process: a missing server is a crash, not a server that never ran.</summary>
     public bool HasAnswered { get; private init; }
@@ -162,8 +161,8 @@ public sealed record ServerState
 
     internal ServerState RepairFailed(Instant at) => this with { RepairFailedAt = at };
 
-    internal ServerState CopyFailed(Instant at, NodeName leader, TimeSpan took) =>
-        RepairFailed(at) with { FailedCopies = (FailedCopies.Leader == leader ? FailedCopies.Count + 1 : 1, leader, took) };
+    internal ServerState CopyFailed(Instant at, NodeName leader, TimeSpan took, TimeSpan loopWait) =>
+        RepairFailed(at) with { FailedCopies = FailedCopies.AndAnother(leader, took, loopWait) };
 
     /// <summary>The next attempt to repair or to copy may begin at once.</summary>
     internal ServerState MayRepair() => this with { RepairFailedAt = null };

@@ -84,6 +84,11 @@ public class What_a_member_cannot_mend
     public void Is_tried_soon_when_the_last_try_has_cost_little(int tookSeconds, int waitSeconds) =>
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(waitSeconds), NewCopy.NextAt(Failing(7, tookSeconds)));
 
+    /// <summary>A disk was full for a while, and then the source died during a copy.</summary>
+    [Fact]
+    public void Does_not_wait_longer_for_earlier_tries_that_cost_nothing() =>
+        Assert.Equal(Given.Now + TimeSpan.FromSeconds(20), NewCopy.NextAt(FailingAfter([0, 0, 0, 0, 0, 0, 0, 19])));
+
     [Fact]
     public void Is_tried_soon_when_another_leads() =>
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(10), NewCopy.NextAt(Given.Of(Failing(7)).LeadBy("c")));
@@ -96,11 +101,18 @@ public class What_a_member_cannot_mend
         Assert.Equal(0, state.After(Ended(new JobResult.Started(StartOutcome.Running, ""))).Server.FailedCopies.Count);
         Assert.Equal(3, state.After(Ended(new JobResult.Cancelled())).Server.FailedCopies.Count);
         var again = Given.EmptyDirectory().State(_ => After.Readings(Given.EmptyDirectory())).Build().State;
-        Assert.Equal((2, new NodeName("a"), TimeSpan.FromSeconds(3)), again.After(Ended(new JobResult.Failed("why"))).After(Ended(new JobResult.Failed("why"))).Server.FailedCopies);
+        Assert.Equal(new FailedCopies(2, new("a"), TimeSpan.FromSeconds(20)), again.After(Ended(new JobResult.Failed("why"))).After(Ended(new JobResult.Failed("why"))).Server.FailedCopies);
     }
 
-    private static NodeView Failing(int count, int afterSeconds = 3600) =>
-        Given.EmptyDirectory().State(s => s.With(new() { RepairFailedAt = Given.Now, FailedCopies = (count, new("a"), TimeSpan.FromSeconds(afterSeconds)) }));
+    private static NodeView Failing(int count, int afterSeconds = 3600) => FailingAfter(Enumerable.Repeat(afterSeconds, count));
+
+    /// <param name="seconds">What each try took.</param>
+    private static NodeView FailingAfter(IEnumerable<int> seconds)
+    {
+        var loopWait = Given.EmptyDirectory().Build().Settings.LoopWait;
+        var copies = seconds.Aggregate(default(FailedCopies), (before, took) => before.AndAnother(new("a"), TimeSpan.FromSeconds(took), loopWait));
+        return Given.EmptyDirectory().State(s => s.With(new() { RepairFailedAt = Given.Now, FailedCopies = copies }));
+    }
 
     private static JobEnded Ended(JobResult result) => new(Copy, result, Given.EmptyDirectory().Build().Settings, Given.Now, TimeSpan.FromSeconds(3));
 }
