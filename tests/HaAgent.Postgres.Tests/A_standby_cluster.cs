@@ -99,10 +99,7 @@ public class A_standby_cluster
         await using var b = await a.ReplicaAsync("b");
         await a.AskAsync("CREATE TABLE pages AS SELECT generate_series(1, 300000)"); // PostgreSQL spreads its own checkpoint of them over minutes
         await A_diverged_server.ShareARowAsync(a, b);
-        await A_diverged_server.PromoteAsync(b, checkpoint: false);
-        await a.AskAsync("INSERT INTO t VALUES ('lost')");
-        await a.StopAsync();
-        var remote = Remote(Following("127.0.0.1", $"{b.Options.Port}"));
+        var remote = await DivergeAsync(a, b);
 
         var early = await a.Server.RewindAsync(remote, TestServer.Stop);
         Assert.Equal(RewindOutcome.NotBegun, early.Outcome);
@@ -123,10 +120,7 @@ public class A_standby_cluster
         await A_diverged_server.ShareARowAsync(a, b);
         var readByEachCheckpoint = Path.Combine(b.Options.DataDirectory, "pg_logical", "snapshots");
         Directory.Delete(readByEachCheckpoint);
-        await A_diverged_server.PromoteAsync(b, checkpoint: false);
-        await a.AskAsync("INSERT INTO t VALUES ('lost')");
-        await a.StopAsync();
-        var remote = Remote(Following("127.0.0.1", $"{b.Options.Port}"));
+        var remote = await DivergeAsync(a, b);
 
         var early = await a.Server.RewindAsync(remote, TestServer.Stop);
         Assert.Equal(RewindOutcome.NotBegun, early.Outcome);
@@ -135,6 +129,16 @@ public class A_standby_cluster
         Directory.CreateDirectory(readByEachCheckpoint);
         var rewound = await a.Server.RewindAsync(remote, TestServer.Stop);
         Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}");
+    }
+
+    /// <summary>Promotes the replica without a checkpoint, and stops the primary with a row that the replica does not have.</summary>
+    /// <returns>The replica, as the remote primary.</returns>
+    private static async Task<Upstream> DivergeAsync(TestServer primary, TestServer replica)
+    {
+        await A_diverged_server.PromoteAsync(replica, checkpoint: false);
+        await primary.AskAsync("INSERT INTO t VALUES ('lost')");
+        await primary.StopAsync();
+        return Remote(Following("127.0.0.1", $"{replica.Options.Port}"));
     }
 
     private static JsonObject Following(string? host, string? port) => new()
