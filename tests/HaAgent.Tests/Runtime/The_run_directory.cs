@@ -112,7 +112,6 @@ public class The_process
     [Fact]
     public async Task Completes_input_and_output_while_hundreds_of_work_items_block()
     {
-        ThreadPoolFloor.Raise();
         using var gate = new ManualResetEventSlim();
         var blocked = Enumerable.Range(0, 200).Select(_ => Task.Run(() => gate.Wait(TimeSpan.FromSeconds(60)))).ToList();
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
