@@ -11,8 +11,7 @@ namespace HaAgent.Core.Operations;
 internal static class NewCopy
 {
     /// <summary>When the next one may begin; null: at once. A new leader is tried after one <c>loop_wait</c>.</summary>
-    public static Instant? NextAt(NodeView v) =>
-        v.State.Server.RepairFailedAt + (v.State.Server.FailedCopies is { Count: > 1 } copies && copies.Leader == v.LeaderName() ? copies.Wait : v.Settings.LoopWait);
+    public static Instant? NextAt(NodeView v) => v.State.Server.RepairFailedAt + v.State.Server.FailedCopies.WaitUnder(v.LeaderName(), v.Settings.LoopWait);
 
     /// <summary>From a running member tagged <c>clonefrom</c> that does not lead, else from the leader; null: nobody leads, or the last try has just failed.</summary>
     /// <param name="leaderOnly">From nobody else, and by pg_basebackup.</param>

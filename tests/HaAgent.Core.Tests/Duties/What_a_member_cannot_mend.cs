@@ -89,6 +89,15 @@ public class What_a_member_cannot_mend
     public void Does_not_wait_longer_for_earlier_tries_that_cost_nothing() =>
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(20), NewCopy.NextAt(FailingAfter([0, 0, 0, 0, 0, 0, 0, 19])));
 
+    /// <summary>Each copy makes the source crash, so the try after it is refused.</summary>
+    [Fact]
+    public void Does_not_forget_costly_tries_after_one_that_cost_nothing() =>
+        Assert.Equal(Given.Now + TimeSpan.FromSeconds(80), NewCopy.NextAt(FailingAfter([3600, 0, 3600, 0, 3600, 0, 3600])));
+
+    [Fact]
+    public void Waits_for_a_loop_wait_that_was_raised_meanwhile() =>
+        Assert.Equal(TimeSpan.FromSeconds(60), Failing(2).State.Server.FailedCopies.WaitUnder(new("a"), TimeSpan.FromSeconds(60)));
+
     [Fact]
     public void Is_tried_soon_when_another_leads() =>
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(10), NewCopy.NextAt(Given.Of(Failing(7)).LeadBy("c")));
@@ -101,7 +110,7 @@ public class What_a_member_cannot_mend
         Assert.Equal(0, state.After(Ended(new JobResult.Started(StartOutcome.Running, ""))).Server.FailedCopies.Count);
         Assert.Equal(3, state.After(Ended(new JobResult.Cancelled())).Server.FailedCopies.Count);
         var again = Given.EmptyDirectory().State(_ => After.Readings(Given.EmptyDirectory())).Build().State;
-        Assert.Equal(new FailedCopies(2, new("a"), TimeSpan.FromSeconds(20)), again.After(Ended(new JobResult.Failed("why"))).After(Ended(new JobResult.Failed("why"))).Server.FailedCopies);
+        Assert.Equal(new FailedCopies(2, new("a"), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(20)), again.After(Ended(new JobResult.Failed("why"))).After(Ended(new JobResult.Failed("why"))).Server.FailedCopies);
     }
 
     private static NodeView Failing(int count, int afterSeconds = 3600) => FailingAfter(Enumerable.Repeat(afterSeconds, count));
