@@ -15,6 +15,8 @@ readonly newest_postgres=18
 readonly postgres_promises=(-class '*.A_diverged_primary' -class '*.A_subscription' -class '*.Replication_slots' -class '*.Standby_clusters' -class '*.Starting_a_cluster')
 # What a version of etcd may change: the store's contract, TLS, users, and a lease whose leader stands still.
 readonly etcd_promises=(-method '*.Tests.Etcd.*' -method '*.The_connection_to_etcd.*' -method '*.Let_a_renewal_succeed_within_the_lease_*')
+# Runs a command with only what others leave of the processors. Linux may share them between sessions first, so the session gets a low priority too.
+readonly when_idle=(sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh)
 
 # No build server may outlive this script (see share_compiler), and nobody is there to read a banner.
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDDISABLENODEREUSE=1 UseSharedCompilation=false
@@ -359,8 +361,7 @@ run_tests() {
     program=$open/bin/$project
   fi
   local priority=()
-  # Where Linux shares the processors between sessions first, the priority of a process counts only within its own session.
-  [[ -z ${beside:-} ]] || priority=(sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"' sh)
+  [[ -z ${beside:-} ]] || priority=("${when_idle[@]}")
   HAAGENT_TEST_LOGS="$results/$name" run_child "${priority[@]}" timeout --kill-after=10 "${time_limit:-900}" "$program" -noLogo -noColor \
     -parallel "${parallel:-none}" -maxThreads "${lanes:-default}" -reporter quiet -xml "${open:-$results}/$name.xml" "$@" >"$log" 2>&1 || code=$?
   if [[ -n $open ]]; then
@@ -416,23 +417,23 @@ tier() {
   say "  $name tests took $(since "$started")"
 }
 
-# begin_tests TITLE PROJECT [xunit options]: beside others, in a run of its own, until collect_tests.
-begin_tests() {
-  local title=$1 project=$2
-  shift 2
+# begin TITLE COMMAND...: beside others, in a run of its own, until it is collected.
+begin() {
+  local title=$1
+  shift
   (
     # shellcheck disable=SC2030,SC2031 # counted here, handed over in a file
     passed=0 failed=0 skipped=0 children=() begun=()
     begin_run
-    run_tests "$project" "$@"
+    "$@"
     printf '%s %s %s\n' "$passed" "$failed" "$skipped" >"$results/$title.count"
   ) >"$results/$title.out" 2>&1 &
   # shellcheck disable=SC2031
   begun+=("$! $title")
 }
 
-# collect_tests [N]: waits for them, but for the first N that were begun, and counts.
-collect_tests() {
+# collect [N]: waits for them, but for the first N that were begun, and counts.
+collect() {
   local before=${1:-0} pid title p f s
   while ((${#begun[@]} > before)); do
     read -r pid title <<<"${begun[before]}"
@@ -454,9 +455,9 @@ tier_side_by_side() {
   started=$(now)
   say "$name"
   for project in "$@"; do
-    begin_tests "$project" "$project" "${filter[@]}"
+    begin "$project" run_tests "$project" "${filter[@]}"
   done
-  collect_tests "$before"
+  collect "$before"
   say "  $name tests took $(since "$started")"
 }
 
@@ -587,16 +588,16 @@ everything() {
   need_dotnet
   need_checkers
   need_everything
+  need_linker
   local started
   started=$(now)
   build
-  publish
   rm -rf "$results"
   mkdir -p "$results"
   begin_run
   fast "${fast_tests[@]}"
-  # A thousand simulated clusters need nothing but processors, and the tests below mostly wait.
-  beside=yes parallel=collections time_limit=3600 begin_tests HaAgent.Simulation.Tests HaAgent.Simulation.Tests
+  # The tests below mostly wait. Meanwhile the processors first compile the native programs, and then play a thousand simulated clusters.
+  begin publish run_child "${when_idle[@]}" "$root/build.sh" publish
   integration
   if unpack_newest_etcd; then
     test_newest_etcd "${etcd_promises[@]}"
@@ -604,13 +605,16 @@ everything() {
     say '  the newest etcd of Debian cannot be had or does not run here: its tests are left out'
     ((skipped += 1))
   fi
+  collect
+  is_published || die 'the native programs could not be compiled, so no cluster can be tested.'
+  beside=yes parallel=collections time_limit=3600 begin HaAgent.Simulation.Tests run_tests HaAgent.Simulation.Tests
   if postgres_programs "$newest_postgres"; then
     test_clusters_with "$newest_postgres"
   else
     ((skipped += 1))
   fi
   end_to_end
-  collect_tests
+  collect
   name_failures
   say "everything took $(since "$started")"
   verdict
