@@ -552,16 +552,16 @@ repeat_tier() {
 
 whitespace() { dotnet format whitespace "$root" --folder --exclude artifacts --verbosity quiet "$@" </dev/null; }
 
-# Takes 10 s, so it is left out when nothing has changed since it was last satisfied.
+# All files take 10 s. So only those are read that have changed since the last good check, unless the format itself has changed.
 check_whitespace() {
-  local satisfied=$root/artifacts/whitespace
-  if [[ ! -e $satisfied || -n $(find .editorconfig src tests -type d \( -name bin -o -name obj \) -prune \
-    -o \( -name '*.cs' -o -name .editorconfig \) -newer "$satisfied" -print -quit) ]]; then
-    mkdir -p artifacts
-    touch "$satisfied.begun"
-    whitespace --verify-no-changes || die 'some files are not formatted: ./build.sh format'
-    mv "$satisfied.begun" "$satisfied"
+  local satisfied=$root/artifacts/whitespace changed=(src/ tests/)
+  mkdir -p artifacts
+  touch "$satisfied.begun"
+  if [[ -e $satisfied && -z $(find .editorconfig src tests -name .editorconfig -newer "$satisfied") ]]; then
+    mapfile -t changed < <(find src tests -type d \( -name bin -o -name obj \) -prune -o -name '*.cs' -newer "$satisfied" -print)
   fi
+  ((${#changed[@]} == 0)) || whitespace --verify-no-changes --include "${changed[@]}" || die 'some files are not formatted: ./build.sh format'
+  mv "$satisfied.begun" "$satisfied"
 }
 
 check() {
