@@ -203,8 +203,10 @@ publish() {
   fi
   local started
   started=$(now)
-  rm -rf "$published"
-  with_one_compiler compile_natively "$published" src/HaAgent src/HaAgent.GuardProgram src/HaAgent.Ctl
+  # In another folder first, so that nothing counts as published after a failure.
+  rm -rf "$published" "$published.new"
+  with_one_compiler compile_natively "$published.new" src/HaAgent src/HaAgent.GuardProgram src/HaAgent.Ctl
+  mv "$published.new" "$published"
   say "published haagent, haagent-guard and haagentctl to artifacts/publish in $(since "$started")"
 }
 
@@ -557,8 +559,8 @@ check_whitespace() {
   local satisfied=$root/artifacts/whitespace changed=(src/ tests/)
   mkdir -p artifacts
   touch "$satisfied.begun"
-  if [[ -e $satisfied && -z $(find .editorconfig src tests -name .editorconfig -newer "$satisfied") ]]; then
-    mapfile -t changed < <(find src tests -type d \( -name bin -o -name obj \) -prune -o -name '*.cs' -newer "$satisfied" -print)
+  if [[ -e $satisfied && -z $(find .editorconfig src tests -name .editorconfig -cnewer "$satisfied") ]]; then
+    mapfile -t changed < <(find src tests -type d \( -name bin -o -name obj \) -prune -o -name '*.cs' -cnewer "$satisfied" -print)
   fi
   ((${#changed[@]} == 0)) || whitespace --verify-no-changes --include "${changed[@]}" || die 'some files are not formatted: ./build.sh format'
   mv "$satisfied.begun" "$satisfied"
@@ -584,6 +586,11 @@ check() {
   verdict
 }
 
+publish_when_idle() {
+  run_child "${when_idle[@]}" timeout --kill-after=10 1800 "$root/build.sh" publish
+  kill_leftovers
+}
+
 everything() {
   need_dotnet
   need_checkers
@@ -597,7 +604,7 @@ everything() {
   begin_run
   fast "${fast_tests[@]}"
   # The tests below mostly wait. Meanwhile the processors first compile the native programs, and then play a thousand simulated clusters.
-  begin publish run_child "${when_idle[@]}" "$root/build.sh" publish
+  begin publish publish_when_idle
   integration
   if unpack_newest_etcd; then
     test_newest_etcd "${etcd_promises[@]}"
@@ -605,8 +612,14 @@ everything() {
     say '  the newest etcd of Debian cannot be had or does not run here: its tests are left out'
     ((skipped += 1))
   fi
+  local failed_before=$failed
+  say 'native programs'
   collect
-  is_published || die 'the native programs could not be compiled, so no cluster can be tested.'
+  if ((failed > failed_before)); then
+    say 'Compiling the native programs has failed or has taken more than half an hour, so no cluster is tested.'
+    name_failures
+    verdict
+  fi
   beside=yes parallel=collections time_limit=3600 begin HaAgent.Simulation.Tests run_tests HaAgent.Simulation.Tests
   if postgres_programs "$newest_postgres"; then
     test_clusters_with "$newest_postgres"
