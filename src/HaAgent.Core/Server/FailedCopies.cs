@@ -4,7 +4,7 @@ namespace HaAgent.Core.Server;
 
 /// <summary>
 /// The copies that have failed in a row. Each may have cost the source a whole copy, so the wait before the next one doubles, up to ten minutes.
-/// A try that failed at once has cost nothing. It is repeated soon, and it makes later waits neither longer nor shorter.
+/// A try that failed at once has cost nothing. It is repeated soon, and it leaves the wait that earlier tries have built up as it is.
 /// </summary>
 /// <param name="Leader">Who led the cluster at the last one.</param>
 /// <param name="Backoff">The wait that the costly tries have built up.</param>
