@@ -6,7 +6,7 @@ namespace HaAgent.Configuration.Options;
 /// The <c>bootstrap</c> section as far as it concerns the cluster; <c>initdb</c> and the like belong to the server's
 /// side.
 /// </summary>
-/// <param name="Present">The section is there: this node may found a cluster.</param>
+/// <param name="Present">The section is there: this node may create a cluster.</param>
 /// <param name="Dcs">The first dynamic configuration of a new cluster; a copy.</param>
 public sealed record BootstrapOptions(bool Present, JsonObject Dcs)
 {

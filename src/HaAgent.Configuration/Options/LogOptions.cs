@@ -46,7 +46,7 @@ public sealed record LogOptions
     /// <summary>Permissions of the log file; null: what the umask leaves of 0666.</summary>
     public UnixFileMode? Mode { get; init; }
 
-    /// <summary>Levels of single components, by the peer's module names or our categories.</summary>
+    /// <summary>Levels of single components, by Patroni's module names or our categories.</summary>
     public ImmutableDictionary<string, LogLevel> Loggers { get; init; } = ImmutableDictionary<string, LogLevel>.Empty;
 
     public bool DeduplicateHeartbeats { get; init; }

@@ -79,7 +79,7 @@ public sealed record RestApiOptions
         };
     }
 
-    /// <summary>With one of the two the peer asks nobody for a password; the operator surely meant otherwise.</summary>
+    /// <summary>With one of the two Patroni asks nobody for a password; the operator surely meant otherwise.</summary>
     private static void RequireBothOrNone(JsonObject section)
     {
         if (section["authentication"] is JsonObject given

@@ -11,7 +11,7 @@ namespace HaAgent.Configuration.Rules;
 /// <param name="Notices">To be logged once: these are ignored, or done in another way.</param>
 public sealed record OptionFindings(ImmutableArray<ConfigurationException> Refusals, ImmutableArray<string> Notices);
 
-/// <summary>Settings of the peer that this version lacks, by name: none is ever ignored in silence.</summary>
+/// <summary>Settings of Patroni that this version lacks, by name: none is ever ignored in silence.</summary>
 /// <remarks>Those of the store's and the server's own sections are judged where these sections are read.</remarks>
 public static class AgentOptionsRules
 {

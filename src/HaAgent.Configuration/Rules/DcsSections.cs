@@ -7,7 +7,7 @@ namespace HaAgent.Configuration.Rules;
 /// <summary>Which section names the configuration store.</summary>
 public static class DcsSections
 {
-    /// <summary>Every store that the peer knows: those not in <see cref="Supported"/> are refused by name.</summary>
+    /// <summary>Every store that Patroni knows: those not in <see cref="Supported"/> are refused by name.</summary>
     public static readonly ImmutableArray<string> Known =
         ["consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper"];
 

@@ -25,7 +25,7 @@ public interface IDcs : IAsyncDisposable
     /// <remarks>A lost reply is read back before it is reported as unknown.</remarks>
     Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>After founding a cluster: puts the leader key under the own lease, whatever is there.</summary>
+    /// <summary>After the bootstrap of a cluster: puts the leader key under the own lease, whatever is there.</summary>
     Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop);
 
     /// <summary>

@@ -58,7 +58,7 @@ internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode 
 
     private async Task AskAsync(NodeView v, Decision.AskConsent ask)
     {
-        var question = FailsafeRecordWriter.Question(node.Identity, v.Settings.ApiUrl ?? node.Identity.ApiUrl, v.Sql() is { } sql ? SlotPositions.Told(v, sql) : []);
+        var question = FailsafeRecordWriter.Question(node.Identity, v.Settings.ApiUrl ?? node.Identity.ApiUrl, v.Sql() is { } sql ? SlotPositions.ToPublish(v, sql) : []);
         var answers = ask.Members.IsEmpty ? [] : await peers.AskConsentAsync(ask.Members, question, ask.Timeout, CancellationToken.None);
         var promisedFor = (TimeSpan?)v.Settings.Ttl;
         foreach (var answer in answers)

@@ -53,11 +53,11 @@ public sealed record LeadershipState
     internal LeadershipState Lost() => this with { Authority = new NodeAuthority.None(), RenewAt = default };
 
     /// <summary>This node was the first to claim that it creates the cluster: nobody else has a copy of it.</summary>
-    internal LeadershipState Founds() => this with { Authority = new NodeAuthority.Bootstrap() };
+    internal LeadershipState Bootstraps() => this with { Authority = new NodeAuthority.Bootstrap() };
 
     internal LeadershipState Asked(StoreRequest request) => this with { Pending = request };
 
-    /// <summary>The answer to a renewal, an acquisition or the founder's take.</summary>
+    /// <summary>The answer to a renewal, an acquisition or the first request after a bootstrap.</summary>
     internal LeadershipState Answered(LeaseAnswered answered)
     {
         var heard = this with { Pending = StoreRequest.None };

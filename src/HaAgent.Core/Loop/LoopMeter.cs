@@ -9,7 +9,7 @@ internal sealed class LoopMeter
 
     public LoopFigures Figures { get; private set; } = LoopFigures.None;
 
-    public void Turned(NodeView v, Decision decision)
+    public void Decided(NodeView v, Decision decision)
     {
         _handOver.Look(v, decision);
         var reason = decision.Reason.Id;

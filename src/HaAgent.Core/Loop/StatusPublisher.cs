@@ -24,7 +24,7 @@ internal sealed class StatusPublisher(StatusBoard board, Cluster.NodeIdentity id
             _lastPicture = answered;
         }
 
-        meter.Turned(v, ruled.Decision);
+        meter.Decided(v, ruled.Decision);
         board.Publish(new NodeStatus
         {
             Name = v.Self,

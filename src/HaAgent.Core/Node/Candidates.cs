@@ -25,7 +25,7 @@ internal static class Candidates
     }
 
     /// <summary>Those for whose answer it is worth to wait: they could lead in place of this node.</summary>
-    public static ImmutableArray<PeerAddress> Electorate(NodeView v) => Rivals(v).RemoveAll(peer => SyncElection.MayLackCommits(v, peer.Name));
+    public static ImmutableArray<PeerAddress> ToHearFrom(NodeView v) => Rivals(v).RemoveAll(peer => SyncElection.MayLackCommits(v, peer.Name));
 
     /// <summary>Members that could take over from us: the requested one, or all that are not excluded.</summary>
     public static ImmutableArray<PeerAddress> For(NodeView v, NodeName requested)
@@ -70,14 +70,14 @@ internal static class Candidates
         asked.All(peer => v.State.Peers.Answers.TryGetValue(peer.Name, out var reading)
             && reading.AskedAt >= since && v.At < reading.AskedAt + Timeout + Fresh);
 
-    /// <summary>The electorate of a race, as far as it must be waited for, has answered, and so has the own server.</summary>
+    /// <summary>All who must be heard before a race have answered, and so has the own server.</summary>
     public static bool AreIn(NodeView v, Instant since)
     {
         var former = v.State.Store.Loss?.Leader ?? NodeName.Nobody;
         var waitNoMore = v.State.Peers.AskingSince is { } asking && v.At >= asking + FormerLeaderTimeout;
-        var electorate = Electorate(v);
+        var members = ToHearFrom(v);
         return v.Postgres.Sql is SqlReading.Answered own && own.AskedAt >= since
-            && AreFresh(v, waitNoMore ? electorate.RemoveAll(peer => peer.Name == former) : electorate, since);
+            && AreFresh(v, waitNoMore ? members.RemoveAll(peer => peer.Name == former) : members, since);
     }
 
     /// <summary>When to look again at a round that is under way.</summary>

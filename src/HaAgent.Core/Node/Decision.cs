@@ -21,7 +21,7 @@ public abstract record Decision
 
     public sealed record RaceForLease(Reason Why) : Decision(Why);
 
-    /// <summary>The founder of a cluster puts the first leader key.</summary>
+    /// <summary>The node that has created the cluster puts the first leader key.</summary>
     public sealed record TakeLease(Reason Why) : Decision(Why);
 
     /// <summary>Give the leader key away.</summary>
@@ -56,7 +56,7 @@ public abstract record Decision
     /// <param name="KeyExists">Overwrite what was seen; else create only.</param>
     public sealed record WriteInitialize(string SystemIdentifier, bool KeyExists, Reason Why) : Decision(Why);
 
-    /// <summary>The founding failed: give back the right to found.</summary>
+    /// <summary>The bootstrap has failed: another node may now create the cluster.</summary>
     public sealed record DeleteInitialize(Reason Why) : Decision(Why);
 
     /// <summary>Write the dynamic configuration known here, if the store still has none.</summary>

@@ -60,7 +60,7 @@ public sealed partial record NodeState
         },
         KeyReleased released => this with { Leadership = Leadership.Released(released), UpkeepDone = UpkeepDone.LeaseGivenUp() },
         OperationBegan began => this with { Operation = began.Operation, Server = began.Operation.IsAskedFor ? Server.MayTryAgain() : Server },
-        BootstrapClaimed => this with { Leadership = Leadership.Founds() },
+        BootstrapClaimed => this with { Leadership = Leadership.Bootstraps() },
         FirstKeyAsked asked => this with { Leadership = Leadership.NotKnown(asked.WritableUntil) },
         TimingTold told => this with
         {

@@ -80,7 +80,7 @@ public enum ReasonId
     RecordInitialize,
     RestoreConfig,
 
-    // Founding and joining
+    // Bootstrap and joining
     MayBootstrap,
     WonInitialize,
     BootstrapFailed,

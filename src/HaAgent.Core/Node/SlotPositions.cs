@@ -7,7 +7,7 @@ namespace HaAgent.Core.Node;
 internal static class SlotPositions
 {
     /// <summary>What a leader tells the others of its slots, by name. Its own name is among them: it needs nothing before its last byte.</summary>
-    public static IEnumerable<KeyValuePair<string, Lsn>> Told(NodeView v, SqlReading.Answered sql)
+    public static IEnumerable<KeyValuePair<string, Lsn>> ToPublish(NodeView v, SqlReading.Answered sql)
     {
         var own = v.Self.SlotName();
         var positions = sql.Slots

@@ -71,10 +71,10 @@ internal static class SyncView
             settings.NodeCount,
             EachConfirms: settings.Mode == SyncMode.On,
             settings.IsStrict);
-        if (state.Told != sql.SynchronousStandbyNames && SyncPlan.Overlap(situation.Election, situation.Commit))
+        if (state.NamesWritten != sql.SynchronousStandbyNames && SyncPlan.Overlap(situation.Election, situation.Commit))
         {
             // Other names may lie in the server's files, and come into force whenever it reads them. Until that is settled nothing is planned.
-            return new Change.OfNames(state.Told ?? sql.SynchronousStandbyNames);
+            return new Change.OfNames(state.NamesWritten ?? sql.SynchronousStandbyNames);
         }
 
         return SyncPlan.Next(situation) switch

@@ -29,7 +29,7 @@ public sealed record StandbyProgress
     /// The names that this agent has last written for this primary; null: none yet. They come into force at some time, also after the agent was told that
     /// they are not.
     /// </summary>
-    public string? Told { get; private init; }
+    public string? NamesWritten { get; private init; }
 
     /// <summary>All processes of the server have read <see cref="Names"/>. Until then a commit may end under a mixture of old and new ones.</summary>
     public bool AreInForce { get; private init; }
@@ -135,7 +135,7 @@ public sealed record StandbyProgress
     /// <summary>A server was started. If there are names in its files, its checkpointer reads them before it does anything else.</summary>
     internal StandbyProgress Started() => this with { CommitsWait = true };
 
-    internal StandbyProgress Begins(SyncStepBegan began) => this with { IsStepping = true, Overwritten = began.Overwrites, Told = began.Names ?? Told };
+    internal StandbyProgress Begins(SyncStepBegan began) => this with { IsStepping = true, Overwritten = began.Overwrites, NamesWritten = began.Names ?? NamesWritten };
 
     internal StandbyProgress Ended(SyncStepEnded ended) => this with
     {

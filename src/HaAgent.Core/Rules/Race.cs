@@ -45,7 +45,7 @@ internal static class Race
             : new Wait(ReasonId.RacePeersAsked, Candidates.LookAgain(v))),
 
         // Given away, the key is for who has all of it. As long as somebody may, whom we have not heard: not for longer than a lease.
-        new("R73", v => GivenAwayAhead(v) is { } loss && v.At < loss.At + v.Settings.Ttl && Candidates.Electorate(v).Any(peer => !HasTold(v, peer.Name))
+        new("R73", v => GivenAwayAhead(v) is { } loss && v.At < loss.At + v.Settings.Ttl && Candidates.ToHearFrom(v).Any(peer => !HasTold(v, peer.Name))
             ? new Wait(new(ReasonId.GivenAwayAhead,
                 new() { Node = loss.Leader, Mine = v.Position(), Theirs = v.Cluster?.Status.Optime ?? default, At = loss.At + v.Settings.Ttl }), Again(v))
             : null),
@@ -151,7 +151,7 @@ internal static class Race
     private static bool HasTold(NodeView v, NodeName peer) => Candidates.Of(v, peer)?.Answer is PeerAnswer.Answered { Position.IsKnown: true };
 
     /// <summary>A peer that is alive and cannot be asked.</summary>
-    private static NodeName Unheard(NodeView v) => Candidates.Electorate(v)
+    private static NodeName Unheard(NodeView v) => Candidates.ToHearFrom(v)
         .FirstOrDefault(peer => Candidates.Of(v, peer.Name)?.Answer is PeerAnswer.Unreachable { Why: PeerSilence.TlsFailed }).Name;
 
     private static PeerAddress? Address(NodeView v, LeaderLoss loss) =>

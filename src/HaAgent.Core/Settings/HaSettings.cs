@@ -87,7 +87,7 @@ public sealed record HaSettings
     /// <summary>Counts the operator's reloads: with each the server reads its files again, whether any of them differs or not.</summary>
     public long Reloads { get; init; }
 
-    /// <summary>A <c>bootstrap</c> section is there: this node may found a cluster.</summary>
+    /// <summary>A <c>bootstrap</c> section is there: this node may create a cluster.</summary>
     public bool MayBootstrap { get; init; }
 
     public Timing Timing => new(Ttl, LoopWait, RetryTimeout);

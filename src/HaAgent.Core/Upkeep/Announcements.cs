@@ -11,7 +11,7 @@ namespace HaAgent.Core.Upkeep;
 internal static class Announcements
 {
     /// <returns>What they know from now on, and what is to be told for it; null: nothing.</returns>
-    public static (AnnouncedRole? Told, Callback? News) After(NodeView v)
+    public static (AnnouncedRole? Announced, Callback? News) After(NodeView v)
     {
         var told = v.State.UpkeepDone.AnnouncedRole is { } known ? known with { InRestart = IsInRestart(v, known) } : null;
         if (v.State.Operation is Bootstrap)
@@ -42,7 +42,7 @@ internal static class Announcements
     /// <summary>An outage of the store changes nothing for who follows the remote primary.</summary>
     private static bool IsStandbyLeader(NodeView v, AnnouncedRole? told) => v.StoreIsSilent() ? told?.Role == PostgresRole.StandbyLeader : v.LeadsStandbyCluster();
 
-    private static (AnnouncedRole? Told, Callback? News) Up(AnnouncedRole? told, PostgresRole role, int pid)
+    private static (AnnouncedRole? Announced, Callback? News) Up(AnnouncedRole? told, PostgresRole role, int pid)
     {
         if (told?.Role == role && told.Pid == pid)
         {
@@ -55,7 +55,7 @@ internal static class Announcements
         return (new(role, pid), new(kind, role));
     }
 
-    private static (AnnouncedRole? Told, Callback? News) Down(NodeView v, AnnouncedRole told)
+    private static (AnnouncedRole? Announced, Callback? News) Down(NodeView v, AnnouncedRole told)
     {
         if (told.InRestart)
         {

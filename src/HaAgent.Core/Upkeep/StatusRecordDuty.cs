@@ -18,7 +18,7 @@ internal static class StatusRecordDuty
             return null;
         }
 
-        var json = StatusRecordWriter.Write(sql.Position, SlotPositions.Told(v, sql), v.State.UpkeepDone.RetainedSlots.Keys);
+        var json = StatusRecordWriter.Write(sql.Position, SlotPositions.ToPublish(v, sql), v.State.UpkeepDone.RetainedSlots.Keys);
         return json == v.Cluster!.Status.Raw ? null : new Duty.WriteStatus(json); // HasKey implies an answer
     }
 }

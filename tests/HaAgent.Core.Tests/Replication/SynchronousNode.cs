@@ -44,7 +44,7 @@ internal sealed class SynchronousNode
     /// <inheritdoc cref="Sees(string, (string, ulong)[])"/>
     public string Sees(string names, bool checkpointerWaits, params (string Name, ulong Behind)[] standbys)
     {
-        if (_view.State.Replication.Told is null || names != _view.Sql()!.SynchronousStandbyNames)
+        if (_view.State.Replication.NamesWritten is null || names != _view.Sql()!.SynchronousStandbyNames)
         {
             Tells(names);
         }
