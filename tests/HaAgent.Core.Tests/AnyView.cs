@@ -68,9 +68,9 @@ internal static class AnyView
         Maybe(random, 6, () => given.Settings(s => s with { PrimaryStartTimeout = TimeSpan.Zero }));
         Maybe(random, 8, () => given.Tags(t => t with { NoFailover = true }));
         Maybe(random, 8, () => given.State(s => s.With(new() { ShutdownRequested = true })));
-        Maybe(random, 8, () => given.State(s => s.With(new() { Operation = new Bootstrap { Step = Pick(random, Enum.GetValues<BootstrapStep>()) } })));
+        Maybe(random, 8, () => given.State(s => s.With(new() { Operation = new Bootstrap().At(Pick(random, Enum.GetValues<BootstrapStep>())) })));
         Maybe(random, 8, () => given.State(s => s.With(new() { Operation = Given.Down(new(Pick(random, "", "b")), new(0x5000001), new(1), Given.Now - Some(random, 8), random.Next(2) == 0, random.Next(2) == 0, []) })));
-        Maybe(random, 8, () => given.State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false) { Step = SwitchoverStep.Broken } })));
+        Maybe(random, 8, () => given.State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken) })));
         Maybe(random, 8, () => given.State(s => s.With(new() { LocalRole = Pick(random, Enum.GetValues<LocalRole>()) })));
         Maybe(random, 8, () => given.State(s => s.With(new() { Fencing = true })));
         Maybe(random, 10, () => given.State(s => s.With(new() { AskingSince = Given.Now - Some(random, 4) })));
@@ -207,7 +207,7 @@ internal static class AnyView
         Maybe(random, 10, () => given.Settings(s => s with { MayBootstrap = false }));
         Maybe(random, 4, () => given.AskingBeforeAPromotion());
         Maybe(random, 30, () => given.Asked(new OperatorRequest.Reload()));
-        Maybe(random, 6, () => given.State(s => s.With(new() { Operation = new Restart(0, random.Next(2) == 0, null) { IsStopped = random.Next(2) == 0 } })));
+        Maybe(random, 6, () => given.State(s => s.With(new() { Operation = new Restart(0, random.Next(2) == 0, null).Stopped(random.Next(2) == 0) })));
         Maybe(random, 6, () => given.State(s => s.With(new() { Operation = new Reinitialization(random.Next(2) == 0) })));
         Maybe(random, 6, () => given.State(s => s.With(new() { ScheduledRestart = AnySchedule(random) })));
     }

@@ -34,14 +34,8 @@ internal sealed class Given
 
     /// <summary>A switchover whose server is down.</summary>
     public static Switchover Down(
-        NodeName candidate, Lsn final, Timeline timeline, Instant downAt, bool released, bool forShutdown, ImmutableArray<NodeName> streamed) => new(candidate, forShutdown)
-        {
-            Step = released ? SwitchoverStep.Released : SwitchoverStep.Confirming,
-            ShutDownAt = downAt,
-            FinalPosition = final,
-            Timeline = timeline,
-            Streamed = streamed,
-        };
+        NodeName candidate, Lsn final, Timeline timeline, Instant downAt, bool released, bool forShutdown, ImmutableArray<NodeName> streamed) =>
+        new Switchover(candidate, forShutdown).At(released ? SwitchoverStep.Released : SwitchoverStep.Confirming).DownAt(downAt, final, timeline).StreamedTo(streamed);
 
     /// <summary>Node <paramref name="self"/>, primary and leader, its lease confirmed at this moment.</summary>
     public static Given Primary(string self = "a") => new Given(Base(self)).Running(inRecovery: false).WithLease(TimeSpan.Zero).LeadBy(self);

@@ -104,6 +104,15 @@ internal sealed class StateFacts
         Put(state, part, copy);
     });
 
+    /// <summary>A copy of a record, with a field set that only its own type may set.</summary>
+    public static T Changed<T>(T record, string field, object? value)
+        where T : notnull
+    {
+        var copy = (T)CloneOf.GetOrAdd(record.GetType(), Cloning).Invoke(record)!;
+        Put(copy, field, value);
+        return copy;
+    }
+
     private static void Put(object record, string field, object? value) => Property(record.GetType(), field).SetValue(record, value);
 
     private static PropertyInfo Property(Type type, string name) => Properties.GetOrAdd((type, name), key => key.Type.GetProperty(key.Name)!);

@@ -12,7 +12,7 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 public sealed record Bootstrap : Operation
 {
-    public BootstrapStep Step { get; init; }
+    public BootstrapStep Step { get; private init; }
 
     public override string Label => "bootstrap";
 

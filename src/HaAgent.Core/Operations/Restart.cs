@@ -13,13 +13,13 @@ namespace HaAgent.Core.Operations;
 public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) : Operation
 {
     /// <summary>The server has ended: it is to be started.</summary>
-    public bool IsStopped { get; init; }
+    public bool IsStopped { get; private init; }
 
     /// <summary>Of the postmaster that is to end; 0: none ran.</summary>
-    public int Pid { get; init; }
+    public int Pid { get; private init; }
 
     /// <summary>How it ended; null: it is under way.</summary>
-    public RestartOutcome? Outcome { get; init; }
+    public RestartOutcome? Outcome { get; private init; }
 
     public override string Label => JobSpec.Restart;
 

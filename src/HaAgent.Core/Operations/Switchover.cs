@@ -16,25 +16,25 @@ namespace HaAgent.Core.Operations;
 /// <param name="ForShutdown">Nobody asked for it: the agent is to end.</param>
 public sealed partial record Switchover(NodeName Candidate, bool ForShutdown) : Operation
 {
-    public SwitchoverStep Step { get; init; }
+    public SwitchoverStep Step { get; private init; }
 
     /// <summary>A manual failover: the operator has said who is to lead, whatever it lacks.</summary>
-    public bool IsFailover { get; init; }
+    public bool IsFailover { get; private init; }
 
     /// <summary>Since when the server is down; null while it is being stopped.</summary>
-    public Instant? ShutDownAt { get; init; }
+    public Instant? ShutDownAt { get; private init; }
 
     /// <summary>Behind the last record that a replica needs. Known once the server is down.</summary>
-    public Lsn FinalPosition { get; init; }
+    public Lsn FinalPosition { get; private init; }
 
     /// <summary>Behind the last record of all, that of the shutdown: nobody has more than this of the same history. Unknown: it was not read.</summary>
-    public Lsn End { get; init; }
+    public Lsn End { get; private init; }
 
     /// <summary>The one on which the server was stopped.</summary>
-    public Timeline Timeline { get; init; }
+    public Timeline Timeline { get; private init; }
 
     /// <summary>Who streamed from the server until it stopped.</summary>
-    public ImmutableArray<NodeName> Streamed { get; init; } = [];
+    public ImmutableArray<NodeName> Streamed { get; private init; } = [];
 
     public override string Label => "switchover: demote";
 

@@ -90,7 +90,7 @@ public class An_old_primary_that_is_down_for_a_hand_over
     [InlineData(120, ReasonId.HandOverConfirmed)]
     [InlineData(121, ReasonId.HandOverWaiting)]
     public void Gives_no_key_to_a_candidate_that_did_not_stream_and_has_more_than_there_ever_was(ulong more, ReasonId reason) =>
-        Assert.Equal(reason, Decider.Decide(Down(Given.Stopped("a")).State(s => s.With(new() { Operation = (Switchover)s.Operation! with { End = new(Final.Value + 120) } }))
+        Assert.Equal(reason, Decider.Decide(Down(Given.Stopped("a")).State(s => s.With(new() { Operation = StateFacts.Changed(s.Operation!, nameof(Switchover.End), new Lsn(Final.Value + 120)) }))
             .Says("b", Final.Value + more)).Decision.Reason.Id);
 
     /// <summary>It may receive the rest. An archiver that hangs would keep the agent from ending, and the key from everybody.</summary>

@@ -213,13 +213,13 @@ public class The_state_of_a_node
 
     [Fact]
     public void A_founder_whose_cluster_was_named_by_another_has_failed() =>
-        Assert.Equal(new Bootstrap { Step = BootstrapStep.Failed }, After.Readings(Given.Primary().Store(c => c with { Initialize = "9999999999999" })
-            .State(s => s.With(new() { Operation = new Bootstrap { Step = BootstrapStep.Recording }, Authority = new NodeAuthority.Bootstrap() }))).Operation);
+        Assert.Equal(new Bootstrap().At(BootstrapStep.Failed), After.Readings(Given.Primary().Store(c => c with { Initialize = "9999999999999" })
+            .State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Recording), Authority = new NodeAuthority.Bootstrap() }))).Operation);
 
     [Fact]
     public void A_founder_whose_cluster_was_taken_over_before_it_had_a_name_has_failed() =>
-        Assert.Equal(new Bootstrap { Step = BootstrapStep.Failed }, After.Readings(Given.Primary().LeadBy("c").Store(c => c with { Initialize = "" })
-            .State(s => s.With(new() { Operation = new Bootstrap { Step = BootstrapStep.Recording }, Authority = new NodeAuthority.Bootstrap() }))).Operation);
+        Assert.Equal(new Bootstrap().At(BootstrapStep.Failed), After.Readings(Given.Primary().LeadBy("c").Store(c => c with { Initialize = "" })
+            .State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Recording), Authority = new NodeAuthority.Bootstrap() }))).Operation);
 
     [Fact]
     public void An_unconfirmed_renewal_changes_no_authority() // S6

@@ -31,7 +31,7 @@ public class A_restart_request
 
     [Fact]
     public void Is_refused_while_another_is_under_way() => Assert.Equal(
-        (503, "restart already in progress"), Refused(Given.Primary().State(s => s.With(new() { Operation = new Restart(7, true, null) { IsStopped = false } })).Asked(Any)));
+        (503, "restart already in progress"), Refused(Given.Primary().State(s => s.With(new() { Operation = new Restart(7, true, null).Stopped(false) })).Asked(Any)));
 
     [Fact]
     public void Is_not_taken_for_a_crash_that_is_to_fail_over()
@@ -39,7 +39,7 @@ public class A_restart_request
         var given = Given.Stopped("a").WithLease(TimeSpan.Zero).Settings(s => s with { PrimaryStartTimeout = TimeSpan.Zero })
             .Directory(((DataDirectory.Initialized)Given.Stopped().Build().Postgres.Directory) with { HasStandbySignal = false, State = ControlState.ShutDown });
         Assert.IsType<Decision.AskPeers>(Decider.Decide(given.Copy()).Decision);
-        var start = Assert.IsType<JobSpec.StartPrimary>(given.State(s => s.With(new() { Operation = new Restart(1, true, TimeSpan.FromSeconds(17)) { IsStopped = true } }))
+        var start = Assert.IsType<JobSpec.StartPrimary>(given.State(s => s.With(new() { Operation = new Restart(1, true, TimeSpan.FromSeconds(17)).Stopped(true) }))
             .Decided<Decision.StartJob>().Job);
         Assert.Equal(("restart", TimeSpan.FromSeconds(17)), (start.Label, start.Timeout));
     }
@@ -71,11 +71,11 @@ public class A_restart_request
 
     [Fact]
     public void Is_not_done_because_the_old_postmaster_is_still_seen() => Assert.NotNull(After.Readings(Given.Primary().State(
-        m => m.With(new() { Operation = Restart.Of(Given.Primary(), 5, null) with { IsStopped = true } }))).Operation);
+        m => m.With(new() { Operation = Restart.Of(Given.Primary(), 5, null).Stopped(true) }))).Operation);
 
     [Fact]
     public void Ends_when_nothing_may_be_started_from_what_lies_there() => Assert.Equal((5, RestartOutcome.Failed), After.Readings(
-        Given.Stopped().Directory(new DataDirectory.Foreign("no control file")).State(s => s.With(new() { Operation = new Restart(5, false, null) { IsStopped = true } }))).LastRestart());
+        Given.Stopped().Directory(new DataDirectory.Foreign("no control file")).State(s => s.With(new() { Operation = new Restart(5, false, null).Stopped(true) }))).LastRestart());
 
     [Fact]
     public void Of_a_paused_primary_that_is_down_without_the_key_is_refused() => Assert.Equal(503, Refused(
@@ -86,7 +86,7 @@ public class A_restart_request
 
     [Fact]
     public void Ends_with_a_fence() => Assert.Equal((5, RestartOutcome.Failed), After.Readings(
-        Given.Primary().State(s => s.With(new() { Operation = new Restart(5, true, null) { IsStopped = false }, Fencing = true }))).LastRestart());
+        Given.Primary().State(s => s.With(new() { Operation = new Restart(5, true, null).Stopped(false), Fencing = true }))).LastRestart());
 
     [Theory]
     [InlineData(false, false, "PostgreSQL was restarted meanwhile")]

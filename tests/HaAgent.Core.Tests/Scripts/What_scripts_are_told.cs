@@ -80,7 +80,7 @@ public class What_scripts_are_told
     [Fact]
     public void Is_one_restart_instead_of_a_stop_and_a_start()
     {
-        static NodeState Asked(NodeState state) => state.With(new() { Operation = new Restart(1, true, null) { IsStopped = true, Pid = Earlier } });
+        static NodeState Asked(NodeState state) => state.With(new() { Operation = new Restart(1, true, null).Stopped(true).WithPid(Earlier) });
         var before = Primary with { Pid = Earlier };
         var stopped = Given.Stopped().WithLease(TimeSpan.Zero).State(s => Asked(s).With(new() { StoppedByAgent = true, AnnouncedRole = before }));
         var (told, news) = Announcements.After(stopped);
@@ -95,7 +95,7 @@ public class What_scripts_are_told
 
     [Fact]
     public void Is_nothing_during_the_bootstrap_of_a_cluster() =>
-        Assert.Null(News(Given.Primary().State(s => s.With(new() { Operation = new Bootstrap { Step = BootstrapStep.Recording } })), null));
+        Assert.Null(News(Given.Primary().State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Recording) })), null));
 
     [Fact]
     public void Is_a_reload_only_if_nothing_else_was_the_reason()

@@ -20,7 +20,7 @@ internal static class Examples_of_a_standby_cluster
         Leader().Store(c => c with { Failover = new(new("a"), new("b"), Given.Today + TimeSpan.FromSeconds(inSeconds), new(99)) });
 
     private static Given Founder(BootstrapStep step) => Given.EmptyDirectory("a").NobodyLeads().OfStandbyCluster()
-        .Store(c => c with { Initialize = "", Members = [] }).State(s => s.With(new() { Operation = new Bootstrap { Step = step } }));
+        .Store(c => c with { Initialize = "", Members = [] }).State(s => s.With(new() { Operation = new Bootstrap().At(step) }));
 
     public static readonly Example[] All =
     [

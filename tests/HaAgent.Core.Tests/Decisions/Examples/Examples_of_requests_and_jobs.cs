@@ -94,7 +94,7 @@ internal static class Examples_of_requests_and_jobs
             Given.Stopped().LeadBy("b").WithLease(TimeSpan.Zero).Job(new JobSpec.PrePromote(["ask"], default, default))),
         Of<Decision.CancelJob>(ReasonId.BootstrappedByAnother,
             "This node makes a new cluster, and a node that has data leads meanwhile: the new one is given up",
-            Given.EmptyDirectory().State(s => s.With(new() { Operation = new Bootstrap { Step = BootstrapStep.Making } })).Job(new JobSpec.Bootstrap())),
+            Given.EmptyDirectory().State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Making) })).Job(new JobSpec.Bootstrap())),
         Of<Decision.ReleaseLease>(ReasonId.LeaderUnderRepair,
             "The leader key is put here by hand while the data directory is being rewound: it is given back",
             Given.Stopped().WithLease(TimeSpan.Zero).LeadBy("b").Job(Rewind)),

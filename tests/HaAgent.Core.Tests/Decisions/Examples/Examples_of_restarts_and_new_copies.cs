@@ -55,7 +55,7 @@ internal static class Examples_of_restarts_and_new_copies
     }));
 
     private static Given Restarting(Given given, bool asPrimary, bool stopped = true) =>
-        given.State(s => s.With(new() { Operation = new Restart(1, asPrimary, null) { IsStopped = stopped } }));
+        given.State(s => s.With(new() { Operation = new Restart(1, asPrimary, null).Stopped(stopped) }));
 
     private static Given DownUnderPause(TimeSpan renewedAgo) => Given.Stopped("a").Paused().WithLease(renewedAgo).State(s => s.With(new() { RenewAt = Model.Instant.Never }));
 

@@ -39,7 +39,7 @@ internal static class Examples_of_shutdown_and_hand_over
         Of<Decision.DeleteInitialize>(ReasonId.ClaimVoid,
             "Told to end during the bootstrap of the cluster: the claim is given back for others to try",
             Told(Given.EmptyDirectory().NobodyLeads().Store(c => c with { Initialize = "" })
-                .State(s => s.With(new() { Operation = new Bootstrap { Step = BootstrapStep.Making } })))),
+                .State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Making) })))),
         Of<Decision.Wait>(ReasonId.HandOverAwaitExit,
             "Told to end, the key lost, and the postmaster lingers: its end is waited for",
             Told(HandingOver(Given.Primary()).WithAuthority(new NodeAuthority.None()))),
@@ -53,10 +53,10 @@ internal static class Examples_of_shutdown_and_hand_over
     [
         Of<Decision.Wait>(ReasonId.TooLateToBegin,
             "PostgreSQL hung in its stop for a switchover and was ended, and the lease is about to end: its renewal comes first",
-            Given.Stopped("a").WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false) { Step = SwitchoverStep.Broken }, RenewAt = Given.Now + Patience }))),
+            Given.Stopped("a").WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken), RenewAt = Given.Now + Patience }))),
         Of<JobSpec.StartPrimary>(ReasonId.HandOverBroken,
             "PostgreSQL hung in its stop for a switchover and was ended: it starts again as primary",
-            Given.Stopped("a").WithLease(TimeSpan.Zero).State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false) { Step = SwitchoverStep.Broken } }))),
+            Given.Stopped("a").WithLease(TimeSpan.Zero).State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken) }))),
         Of<JobSpec.StartPrimary>(ReasonId.HandOverCalledOff,
             "The cluster is paused when the old primary is down and anybody was to take over: nobody would, so it starts again",
             HandingOver(Given.Stopped("a").Paused()).Says("b", Final.Value).State(s => s.With(new() { Operation = (Switchover)s.Operation! with { Candidate = default } }))),
@@ -131,7 +131,7 @@ internal static class Examples_of_shutdown_and_hand_over
         Of<JobSpec.Stop>(ReasonId.HandOverAwaitExit,
             "Told to end, nobody confirmed in time, and the replicas still receive what they lack: PostgreSQL may go on with that",
             Told(HandingOver(Given.Primary(), downFor: Patience, forShutdown: true).SaysNothing("b"))
-                .State(s => s.With(new() { Operation = (Switchover)s.Operation! with { Streamed = [new("b")] } }))),
+                .State(s => s.With(new() { Operation = ((Switchover)s.Operation!).StreamedTo([new("b")]) }))),
         Of<JobSpec.StartPrimary>(ReasonId.HandOverNobody,
             "Told to end under pause, in the middle of a switchover that nobody confirmed in time: PostgreSQL runs as primary again before the agent ends",
             Told(HandingOver(Given.Stopped("a").Paused(), downFor: Patience).SaysNothing("b"))),
@@ -141,7 +141,7 @@ internal static class Examples_of_shutdown_and_hand_over
     [
         Of<Decision.ReleaseLease>(ReasonId.HandOverForShutdown,
             "Told to end, and an archiver works off its backlog: no replica was connected that could receive what it lacks, so nobody is waited for",
-            Lingering().State(s => s.With(new() { Operation = (Switchover)s.Operation! with { Streamed = [] } }))),
+            Lingering().State(s => s.With(new() { Operation = ((Switchover)s.Operation!).StreamedTo([]) }))),
         Of<Decision.ReleaseLease>(ReasonId.HandOverConfirmed,
             "Told to end, and an archiver works off its backlog: a candidate that has everything after all gets the key at once",
             Lingering().Says("b", Final.Value)),
@@ -157,7 +157,7 @@ internal static class Examples_of_shutdown_and_hand_over
 
     private static Given Lingering() =>
         Told(HandingOver(Given.Primary(), downFor: Patience + Patience, forShutdown: true))
-            .State(s => s.With(new() { Operation = (Switchover)s.Operation! with { Streamed = [new("b")] } }))
+            .State(s => s.With(new() { Operation = ((Switchover)s.Operation!).StreamedTo([new("b")]) }))
             .Job(new JobSpec.Stop("shutdown", IsDown: true));
 
     private static Given Told(Given given) => given.State(s => s.With(new() { ShutdownRequested = true }));

@@ -195,5 +195,5 @@ internal static class Examples_of_the_data_directory
     private static Given Bootstrapping(Given given, BootstrapStep state, string? initialize = "") =>
         given.WithAuthority(new NodeAuthority.Bootstrap()).NobodyLeads()
             .Store(c => c with { Initialize = initialize, Config = null })
-            .State(s => s.With(new() { Operation = new Bootstrap { Step = state } }));
+            .State(s => s.With(new() { Operation = new Bootstrap().At(state) }));
 }
