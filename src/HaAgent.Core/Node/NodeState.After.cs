@@ -89,7 +89,6 @@ public sealed partial record NodeState
         {
             Server = Server.BecomesWritable(byPromotion: job is JobSpec.Promote),
             UpkeepDone = job is JobSpec.Promote ? UpkeepDone.CheckpointIs(CheckpointState.Due) : UpkeepDone,
-
         },
         FenceBegun begun => this with
         {
@@ -105,6 +104,7 @@ public sealed partial record NodeState
         },
         SyncStepBegan began => this with { Replication = Replication.Begins(began) },
         SyncStepEnded ended => this with { Replication = Replication.Ended(ended) },
+        StandbysCounted counted => this with { UpkeepDone = UpkeepDone.CountedStandbys(counted.Shortfall) },
         ConfigurationBegun => this with { Server = Server.ConfigurationBegun() },
         ConfigurationApplied applied => this with { Server = Server.Configured(applied) },
 
@@ -118,6 +118,8 @@ public sealed partial record NodeState
         StatusWritten written => this with { UpkeepDone = UpkeepDone.WroteStatus(written.At) },
         SlotsChanged changed => this with { UpkeepDone = UpkeepDone.ChangedSlots(changed.At) },
         SlotsCompared compared => this with { UpkeepDone = UpkeepDone.ComparedSlots(compared.ToCopy) },
+        SlotsRefused refused => this with { UpkeepDone = UpkeepDone.Refused(refused.Names) },
+        SlotsMeasured measured => this with { UpkeepDone = UpkeepDone.MeasuredSlots(measured.TooLarge) },
         SlotsRetained retained => this with { UpkeepDone = UpkeepDone.Retains(retained.Slots) },
         CheckpointBegun => this with { UpkeepDone = UpkeepDone.CheckpointIs(CheckpointState.Running) },
         CheckpointEnded ended when UpkeepDone.Checkpoint == CheckpointState.Running =>

@@ -25,6 +25,17 @@ public sealed record SlotsRetained(ImmutableSortedDictionary<string, Instant> Sl
 /// <param name="ToCopy">Those of which a copy would be of use.</param>
 public sealed record SlotsCompared(ImmutableArray<string> ToCopy) : NodeEvent;
 
+/// <summary>The logical slots that could not be made or copied here at the last try.</summary>
+public sealed record SlotsRefused(ImmutableArray<string> Names) : NodeEvent;
+
+/// <summary>The WAL that slots keep was compared with the room that is left on the disk.</summary>
+/// <param name="TooLarge">The slot that keeps more than that; null: none does.</param>
+public sealed record SlotsMeasured(string? TooLarge) : NodeEvent;
+
+/// <summary>The members that can be synchronous were compared with <c>synchronous_node_count</c>.</summary>
+/// <param name="Shortfall">A sentence for the operator; null: there are enough.</param>
+public sealed record StandbysCounted(string? Shortfall) : NodeEvent;
+
 /// <summary>The checkpoint that lets others rewind from this new primary.</summary>
 public sealed record CheckpointBegun : NodeEvent;
 

@@ -19,6 +19,15 @@ public sealed record UpkeepState
     /// <summary>Logical slots of the leader of which a copy would be of use here, as it last told.</summary>
     public ImmutableArray<string> SlotsToCopy { get; private init; } = [];
 
+    /// <summary>Logical slots that could not be made or copied at the last try. After a try with several, some of them may be there.</summary>
+    public ImmutableArray<string> SlotsRefused { get; private init; } = [];
+
+    /// <summary>The slot that keeps more WAL than there is room left on the disk; null: none does.</summary>
+    public string? SlotThatFillsDisk { get; private init; }
+
+    /// <summary>Says that too few members can be synchronous standbys; null: there are enough.</summary>
+    public string? StandbyShortfall { get; private init; }
+
     /// <summary>When slots were last brought in line.</summary>
     public Instant? SlotsChangedAt { get; private init; }
 
@@ -43,6 +52,12 @@ public sealed record UpkeepState
     internal UpkeepState Retains(ImmutableSortedDictionary<string, Instant> slots) => this with { RetainedSlots = slots };
 
     internal UpkeepState ComparedSlots(ImmutableArray<string> toCopy) => this with { SlotsToCopy = toCopy };
+
+    internal UpkeepState Refused(ImmutableArray<string> slots) => this with { SlotsRefused = slots };
+
+    internal UpkeepState MeasuredSlots(string? tooLarge) => this with { SlotThatFillsDisk = tooLarge };
+
+    internal UpkeepState CountedStandbys(string? shortfall) => this with { StandbyShortfall = shortfall };
 
     internal UpkeepState ChangedSlots(Instant at) => this with { SlotsChangedAt = at };
 

@@ -53,6 +53,10 @@ internal static class WantedSlots
             ? [.. Missing(v).Where(slot => v.State.UpkeepDone.SlotsToCopy.Contains(slot.Name))]
             : [];
 
+    /// <summary>The names of logical slots that are never made, because a member needs the name.</summary>
+    public static IEnumerable<string> NamedLikeMembers(NodeView v, ClusterState cluster) =>
+        v.Settings.PermanentSlots.Where(slot => !slot.IsPhysical && IsOfMember(slot, v, cluster)).Select(slot => slot.Name);
+
     /// <summary>The name is taken: a member streams by a slot of this name, or did a short while ago.</summary>
     public static bool IsOfMember(PermanentSlot slot, NodeView v, ClusterState cluster) =>
         cluster.Members.Any(member => member.Name.SlotName() == slot.Name) || cluster.Status.RetainSlots.Contains(slot.Name) || v.Self.SlotName() == slot.Name;

@@ -29,6 +29,9 @@ internal static class SyncCandidates
         return [.. active.Select(candidate => candidate.Member.Name.Value)];
     }
 
+    /// <summary>By its own record: it runs, and its tags allow it.</summary>
+    public static bool MayBeSynchronous(Member member) => member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
+
     /// <summary>How far each standby that streams from here has confirmed; by name, whatever its case.</summary>
     public static ImmutableDictionary<string, Lsn> Confirmed(SqlReading.Answered sql) => sql.WalSenders
         .Where(sender => sender.State == "streaming")
@@ -40,7 +43,7 @@ internal static class SyncCandidates
         var streaming = sql.WalSenders.Where(sender => sender.State == "streaming").ToList();
         foreach (var member in cluster.Members)
         {
-            if (member.Name == self || !member.IsRunning || member.Tags.NoSync || member.Tags.SyncPriority <= 0
+            if (member.Name == self || !MayBeSynchronous(member)
                 || SenderOf(streaming, member.Name) is not { } sender || ConfirmedBy(sender, sql) is not { IsKnown: true } confirmed || IsToCascade(streaming, cluster, member, self))
             {
                 continue;

@@ -16,7 +16,7 @@ namespace HaAgent.Core.Upkeep;
 internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node, Background background, ILogger logger)
 {
     private readonly SlotSafety _safety = new();
-    private readonly SlotSpace _space = new(postgres, background, logger);
+    private readonly SlotSpace _space = new(postgres, node, background, logger);
     private bool _isBusy;
     private string _complaint = "";
     private string _taken = "";
@@ -87,15 +87,20 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
             _isBusy = true;
             background.Run(WorkAsync(v, wanted, changes, leader));
         }
+        else
+        {
+            Report(refused: []);
+        }
     }
 
     private async Task WorkAsync(NodeView v, ImmutableArray<PermanentSlot> wanted, ImmutableArray<SlotChange> changes, Upstream? leader)
     {
-        var problems = new List<string>();
+        var (problems, refused) = (new List<string>(), new List<string>());
         if (!changes.IsEmpty)
         {
             var changed = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
             problems.Add(changed.Detail);
+            refused.AddRange(changes.OfType<SlotChange.CreateLogical>().Where(_ => !changed.Done).Select(slot => slot.Name));
             foreach (var made in changes.OfType<SlotChange.CreateLogical>().Where(made => changed.Done && v.Cluster!.Status.Slots.ContainsKey(made.Name)))
             {
                 SlotLog.MadeAnew(logger, made.Name);
@@ -109,6 +114,7 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
             var there = await postgres.AskSlotsAsync(leader, WantedSlots.SlotOnPrimary(v, v.Cluster!)!, wanted, CancellationToken.None); // or none would be wanted
             problems.Add(there.Detail);
             problems.AddRange(there.Slots.Where(slot => slot.Objection.Length > 0 && !v.Sql()!.Slots.Any(copy => copy.Name == slot.Name)).Select(slot => $"{slot.Name} cannot be copied: {slot.Objection}"));
+            refused.AddRange(there.Detail.Length > 0 ? WantedSlots.Missing(v).Select(slot => slot.Name) : there.Slots.Where(slot => slot.Objection.Length > 0).Select(slot => slot.Name));
             node.Report(new SlotsCompared([.. there.Slots.Where(slot => slot.Objection.Length == 0).Select(slot => slot.Name)]));
             foreach (var name in _safety.Compared(there, v.Sql()!.Slots)) // looked at before, here and above
             {
@@ -116,8 +122,17 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
             }
         }
 
+        Report(refused);
         _isBusy = false;
         Complain(string.Join("; ", problems.Where(problem => problem.Length > 0)));
+    }
+
+    private void Report(List<string> refused)
+    {
+        if (!refused.SequenceEqual(node.State.UpkeepDone.SlotsRefused))
+        {
+            node.Report(new SlotsRefused([.. refused]));
+        }
     }
 
     /// <summary>What is wrong may stay so for days: it is told once.</summary>
@@ -133,7 +148,7 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
 
     private void TellOfTakenNames(NodeView v, ClusterState cluster)
     {
-        var taken = string.Join(", ", v.Settings.PermanentSlots.Where(slot => !slot.IsPhysical && WantedSlots.IsOfMember(slot, v, cluster)).Select(slot => slot.Name));
+        var taken = string.Join(", ", WantedSlots.NamedLikeMembers(v, cluster));
         if (taken != _taken && taken.Length > 0)
         {
             SlotLog.NameIsTaken(logger, taken);

@@ -7,17 +7,29 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Upkeep;
 
 /// <summary>Warns of a slot that keeps so much WAL for its reader that the disk may get full. PostgreSQL would end then.</summary>
-internal sealed class SlotSpace(IPostgresServer postgres, Background background, ILogger logger)
+internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Background background, ILogger logger)
 {
+    /// <summary>One WAL file of the usual size. A slot that keeps less is not the reason why a disk is full.</summary>
+    private const ulong Harmless = 16 << 20;
+
     private bool _isAsking;
     private readonly SpaceWarning _warning = new();
 
     public void Start(NodeView v)
     {
-        if (v.IsTick && !_isAsking && v.Sql() is { } sql && Worst(sql) is { } worst)
+        if (!v.IsTick || _isAsking || v.Sql() is not { } sql)
+        {
+            return;
+        }
+
+        if (Worst(sql) is { } worst)
         {
             _isAsking = true;
             background.Run(CompareAsync(worst.Name, sql.Position.Value - worst.Restart.Value));
+        }
+        else
+        {
+            Report(tooLarge: null);
         }
     }
 
@@ -29,9 +41,24 @@ internal sealed class SlotSpace(IPostgresServer postgres, Background background,
     {
         var free = await postgres.RoomForWalAsync(CancellationToken.None);
         _isAsking = false;
-        if (free is { Value: var bytes } && _warning.IsDue(slot, kept, (ulong)bytes))
+        if (free is not { Value: var bytes })
+        {
+            return;
+        }
+
+        var limit = slot == node.State.UpkeepDone.SlotThatFillsDisk ? bytes / 2 : bytes; // so the trouble does not come and go near the limit
+        Report(kept > Math.Max((ulong)limit, Harmless) ? slot : null);
+        if (_warning.IsDue(slot, kept, (ulong)bytes))
         {
             SlotLog.KeepsMuch(logger, slot, (long)kept / ByteCount.FromMebibytes(1).Value, bytes / ByteCount.FromMebibytes(1).Value);
+        }
+    }
+
+    private void Report(string? tooLarge)
+    {
+        if (tooLarge != node.State.UpkeepDone.SlotThatFillsDisk)
+        {
+            node.Report(new SlotsMeasured(tooLarge));
         }
     }
 }

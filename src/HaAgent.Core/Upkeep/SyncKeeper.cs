@@ -20,33 +20,21 @@ internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode no
     /// <summary>What refuses a step is not helped by a storm.</summary>
     private static readonly TimeSpan FailurePause = TimeSpan.FromMilliseconds(500);
 
-    private bool _isDelayed;
-    private string? _stalled;
+    private readonly SyncWarnings _warnings = new(logger);
     private string? _complaint;
     private WriteOutcome _lastWrite;
 
     public void Start(NodeView v)
     {
-        if (SyncView.AreCommitsDelayed(v) is { } delayed && delayed != _isDelayed)
+        _warnings.Look(v);
+        if (_warnings.Shortfall != v.State.UpkeepDone.StandbyShortfall)
         {
-            _isDelayed = delayed;
-            if (delayed)
-            {
-                SyncLog.CommitsDelayed(logger);
-            }
-        }
-
-        if (SyncView.Stalled(v) is var stalled && stalled != _stalled)
-        {
-            _stalled = stalled;
-            if (stalled is not null)
-            {
-                SyncLog.StandbyStalled(logger, stalled);
-            }
+            node.Apply(new StandbysCounted(_warnings.Shortfall));
         }
 
         if (SyncView.Next(v) is { } change)
         {
+            _warnings.Expect(v, change);
             node.Apply(change is SyncView.Change.OfNames { Text: var names }
                 ? new SyncStepBegan(Overwrites: null, v.Sql() is { InRecovery: false } ? names : null)
                 : new SyncStepBegan(v.Cluster?.Sync.Version));

@@ -34,4 +34,13 @@ internal static partial class SyncLog
 
     [LoggerMessage(EventId = 2078, Level = LogLevel.Warning, Message = "The synchronous standby {Standby} is connected and has confirmed nothing for 10 s. Commits that wait for it go on when another standby takes its place")]
     public static partial void StandbyStalled(ILogger logger, string standby);
+
+    [LoggerMessage(EventId = 2079, Level = LogLevel.Warning, Message = "Commits are less protected than the settings ask for: {Shortfall}")]
+    public static partial void TooFewStandbys(ILogger logger, string shortfall);
+
+    [LoggerMessage(EventId = 2080, Level = LogLevel.Warning, Message = "/sync names the standby {Standby}, which is not a member of the cluster now. The leader will remove it from /sync when that is safe")]
+    public static partial void StandbyIsNoMember(ILogger logger, string standby);
+
+    [LoggerMessage(EventId = 2081, Level = LogLevel.Warning, Message = "Somebody else has changed /sync, which only the leader should write. The leader will correct what is wrong there. It is now: {Content}")]
+    public static partial void Edited(ILogger logger, string content);
 }

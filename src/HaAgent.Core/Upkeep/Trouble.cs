@@ -29,6 +29,24 @@ internal static class Trouble
                 ? $"no WAL has arrived after {starved.Position}: the log of its PostgreSQL says why. If that WAL was removed, haagentctl reinit makes a new copy"
             : SyncView.AreCommitsDelayed(v) == true ? "commits wait: no synchronous standby is there to confirm them, and synchronous_mode_strict is on"
             : WhyNotLead.Barred(v) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } barred ? ReasonText.Render(v.Self, barred, paused: false)
+            : v.Sql()?.Slots.FirstOrDefault(slot => slot.Name == v.State.UpkeepDone.SlotThatFillsDisk) is { } large
+                ? $"the replication slot {large.Name} keeps more WAL than there is room left on the disk: let its reader catch up, or make room"
+            : v.HasLease() && v.State.UpkeepDone.StandbyShortfall is { } shortfall ? shortfall
+            : OfLogicalSlots(v);
+    }
+
+    private static string? OfLogicalSlots(NodeView v)
+    {
+        if (!v.Settings.UseSlots || v.Settings.PermanentSlots.IsEmpty || v.Sql() is not { } sql || v.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        var refused = v.State.UpkeepDone.SlotsRefused;
+        return WantedSlots.Logical(v, sql, cluster).FirstOrDefault(slot => refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)) is { } missing
+                ? $"the logical slot {missing.Name} cannot be made here: {LogSays}"
+            : v.HasLease() && WantedSlots.NamedLikeMembers(v, cluster).FirstOrDefault() is { } taken
+                ? $"the logical slot {taken} is not made, because the slot of a member has that name: choose another name under slots"
             : null;
     }
 }

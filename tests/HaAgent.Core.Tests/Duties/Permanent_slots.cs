@@ -96,6 +96,16 @@ public class Permanent_slots
     }
 
     [Fact]
+    public void That_cannot_be_made_are_shown_until_they_are_there_or_not_wanted()
+    {
+        var refused = Wanted(Given.Replica()).State(s => s.After(new SlotsRefused(["cdc"])));
+        Assert.Null(Trouble.Of(Wanted(Given.Replica())));
+        Assert.StartsWith("the logical slot cdc cannot be made here", Trouble.Of(refused), StringComparison.Ordinal);
+        Assert.Null(Trouble.Of(refused.Copy().Slots(Logical("cdc"))));
+        Assert.Null(Trouble.Of(refused.Copy().Settings(s => s with { PermanentSlots = [] })));
+    }
+
+    [Fact]
     public void Of_PostgreSQLs_own_keeping_are_left_to_it()
     {
         var synced = Logical("cdc") with { IsFailover = true };
