@@ -66,7 +66,11 @@ public class A_full_disk : ClusterTest
         }
 
         await Eventually.HoldsAsync("the log names the slot", Soon, () => leader.LastLog(100).Contains("The replication slot forgotten keeps", StringComparison.Ordinal));
+        await ListSaysAsync(leader, "the replication slot forgotten keeps more WAL");
         await AssertWritableAsync(leader.Name);
+
+        await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");
+        await Eventually.HoldsAsync("the trouble is over", Soon, async () => await MetricAsync(leader, "haagent_in_trouble") == "0");
     }
 
     /// <summary>The next file needs room, when there is none left of before to be used again.</summary>

@@ -1,3 +1,4 @@
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
@@ -69,6 +70,13 @@ public abstract class ClusterTest : IAsyncLifetime
             Assert.True(ledger.Lost.Count == 0, $"{node.Name}: {ledger}, first lost: {string.Join(',', ledger.Lost.Take(5))}");
         }
     }
+
+    /// <summary>Waits until <c>haagentctl list</c> says this below its table.</summary>
+    protected Task ListSaysAsync(AgentProcess node, string trouble) => Eventually.HoldsAsync($"list says of {node.Name}: {trouble}", Patience, async () =>
+        (await Cluster.Ctl.RunAsync(["list"])).OrThrow().Out.Contains($" {node.Name}: {trouble}", StringComparison.Ordinal));
+
+    protected static async Task<string> MetricAsync(AgentProcess node, string name) =>
+        (await node.Rest.GetAsync("/metrics")).Body.Split('\n').Single(line => line.StartsWith($"{name}{{", StringComparison.Ordinal)).Split(' ')[^1];
 
     protected async Task AssertWritableAsync(params string[] names) => Assert.Equal(names, await Cluster.WritableAsync());
 }

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
@@ -88,11 +89,19 @@ public class Replication_slots : ClusterTest
         await Eventually.HoldsAsync("the others are told where both stand", Patience, async () =>
             JsonNode.Parse((await Cluster.ReadStoreAsync("status"))?.Value ?? "{}")!["slots"] is JsonObject told && told.ContainsKey("reports") && told.ContainsKey("archive"));
         Assert.Equal(0, await CountAsync(leader, "slot_name = 'c' AND plugin IS NOT NULL"));
+        await ListSaysAsync(leader, "the logical slot c is not made");
+
+        var keptByPostgres = PostgresInstallation.Major >= 17;
+        if (keptByPostgres)
+        {
+            await leader.QueryAsync("SELECT pg_create_logical_replication_slot('native', 'pgoutput', failover => true)");
+        }
 
         await leader.QueryAsync("SELECT pg_create_physical_replication_slot('by_hand', true), pg_create_physical_replication_slot('forgotten', true)");
         await leader.QueryAsync("SELECT pg_create_logical_replication_slot('forgotten_too', 'pgoutput')");
         await Eventually.HoldsAsync("what nobody asked for is dropped", Patience, async () => await CountAsync(leader, "slot_name LIKE 'forgotten%'") == 0);
         Assert.Equal(1, await CountAsync(leader, "slot_name = 'by_hand'"));
+        Assert.Equal(keptByPostgres ? 1 : 0, await CountAsync(leader, "slot_name = 'native'"));
 
         // Nobody reads them, and PostgreSQL is told to keep little: it takes their WAL away.
         await leader.QueryAsync("ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'");
@@ -110,6 +119,12 @@ public class Replication_slots : ClusterTest
         await leader.QueryAsync("CHECKPOINT");
         await Eventually.HoldsAsync(
             "both are made anew", Patience, async () => await CountAsync(leader, $"slot_name IN ('archive', 'reports') AND wal_status <> 'lost' AND restart_lsn > '{before}'") == 2);
+
+        var asked = await leader.Rest.PatchConfigAsync(new() { ["slots"] = new JsonObject { ["cdc"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "not_installed" } } });
+        Assert.True(asked.Code == 200, asked.Body);
+        await ListSaysAsync(leader, "the logical slot cdc cannot be made here");
+        await Eventually.HoldsAsync("the log names the plugin", Soon, () => leader.LastLog(100).Split('\n').Any(
+            line => line.Contains("are not as slots asks for", StringComparison.Ordinal) && line.Contains("not_installed", StringComparison.Ordinal)));
     }
 
     private static async Task<int> CountAsync(AgentProcess node, string which) =>

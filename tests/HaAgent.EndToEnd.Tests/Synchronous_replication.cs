@@ -51,6 +51,7 @@ public class Synchronous_replication : ClusterTest
         await Eventually.HoldsAsync(
             "both may lead next", Soon, async () => await RoleAsync(complete) == "Quorum Standby" && await RoleAsync(behind) == "Quorum Standby");
         Assert.Equal((200, 503), (await behind.Rest.CheckAsync("/quorum"), await behind.Rest.CheckAsync("/async")));
+        Assert.Equal("1", await MetricAsync(behind, "patroni_quorum_standby"));
 
         await StopSendingAsync(old, behind);
         await writer.NextAcknowledgementAsync(Soon); // one confirmation is enough
@@ -87,6 +88,7 @@ public class Synchronous_replication : ClusterTest
         await ClientWaitsAsync(leader);
         var rows = writer.Acknowledged.Count;
         await Cluster.WaitForCyclesAsync(3, Patience);
+        await Eventually.HoldsAsync("the metric says that commits wait", Soon, async () => await MetricAsync(leader, "haagent_commits_delayed") == "1");
 
         // PostgreSQL ends a cancelled wait with success and a warning.
         var connected = await ClientWaitsAsync(leader);
@@ -106,6 +108,38 @@ public class Synchronous_replication : ClusterTest
         await AssertNothingLostAsync(writer, leader);
         await AssertOneWriterAtMostAsync();
     }
+
+    [Fact]
+    public async Task Goes_on_and_says_what_is_wrong_after_bad_luck_and_bad_input()
+    {
+        var leader = await StartAsync(new ClusterOptions { LoopWaitSeconds = 1, MoreDcs = new() { ["synchronous_mode"] = true } });
+        await using var writer = Cluster.StartWriter(Pace);
+        await SynchronousAndOtherAsync(leader);
+
+        await Cluster.Store.WriteAsync($"/service/{Cluster.Scope}/sync", "nonsense");
+        await LogSaysAsync(leader, "Somebody else has changed /sync");
+        var (hanging, other) = await SynchronousAndOtherAsync(leader);
+
+        var sender = await StopSendingAsync(leader, hanging);
+        await LogSaysAsync(leader, $"The synchronous standby {hanging.Name} is connected and has confirmed nothing");
+        await Eventually.HoldsAsync($"{other.Name} takes its place", Patience, async () => await RoleAsync(other) == "Sync Standby");
+        await writer.NextAcknowledgementAsync(Soon);
+        Assert.True(LinuxProcesses.Send(sender, Signal.Continue));
+
+        await ConfigureAsync(new() { ["pause"] = true });
+        await ConfigureAsync(new() { ["synchronous_mode"] = "quorum", ["synchronous_node_count"] = 5 });
+        await Eventually.HoldsAsync("both standbys must confirm", Patience, async () =>
+            (await leader.QueryAsync("SHOW synchronous_standby_names"))?.StartsWith("ANY 2 (", StringComparison.Ordinal) == true);
+        await ListSaysAsync(leader, "synchronous_node_count is 5, but only 2");
+        await LogSaysAsync(leader, "synchronous_node_count is 5, but only 2");
+        await writer.NextAcknowledgementAsync(Soon);
+        Assert.Single(File.ReadLines(leader.LogFile), line => line.Contains("Somebody else has changed /sync", StringComparison.Ordinal));
+        await AssertNothingLostAsync(writer, Cluster.Nodes);
+        await AssertOneWriterAtMostAsync();
+    }
+
+    private static Task LogSaysAsync(AgentProcess node, string text) =>
+        Eventually.HoldsAsync($"the log of {node.Name} says: {text}", Patience, () => node.LastLog(int.MaxValue).Contains(text, StringComparison.Ordinal));
 
     private async Task ConfigureAsync(JsonObject change)
     {
@@ -131,7 +165,9 @@ public class Synchronous_replication : ClusterTest
         });
         var other = standbys.Single(standby => standby != synchronous);
         Assert.Equal("Replica", await RoleAsync(other));
-        Assert.Equal((200, 503), (await synchronous.Rest.CheckAsync("/sync"), await other.Rest.CheckAsync("/sync")));
+        await Eventually.HoldsAsync("both have seen it in the store", Soon, async () =>
+            (await synchronous.Rest.CheckAsync("/sync"), await other.Rest.CheckAsync("/sync")) == (200, 503));
+        Assert.Equal("1", await MetricAsync(synchronous, "patroni_sync_standby"));
         return (synchronous, other);
     }
 
@@ -143,10 +179,13 @@ public class Synchronous_replication : ClusterTest
     }
 
     /// <summary>From now on this standby gets nothing, though its connection stands.</summary>
-    private static async Task StopSendingAsync(AgentProcess leader, AgentProcess standby)
+    /// <returns>The process that was stopped.</returns>
+    private static async Task<int> StopSendingAsync(AgentProcess leader, AgentProcess standby)
     {
         var sender = await leader.QueryAsync($"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'");
-        Assert.True(LinuxProcesses.Send(int.Parse(sender!, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop));
+        var pid = int.Parse(sender!, System.Globalization.CultureInfo.InvariantCulture);
+        Assert.True(LinuxProcesses.Send(pid, Signal.Stop));
+        return pid;
     }
 
     private static async Task<long> ReceivedAsync(AgentProcess standby) => long.Parse(

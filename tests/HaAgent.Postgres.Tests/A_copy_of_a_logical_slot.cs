@@ -63,6 +63,18 @@ public class A_copy_of_a_logical_slot
         async Task<string> ObjectionAsync() => Assert.Single((await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Stop)).Slots).Objection;
     }
 
+    [Fact]
+    public async Task Is_refused_where_its_plugin_is_missing()
+    {
+        await using var primary = await TestServer.PrimaryAsync(dynamicConfig: Configuration());
+        await using var replica = await primary.ReplicaAsync("b", dynamicConfig: Configuration());
+        TestServer.Succeeds(await primary.Server.ChangeSlotsAsync([new SlotChange.CreateLogical("reports", "postgres", "pgoutput")], TestServer.Stop));
+        await replica.AskAsync("ALTER SYSTEM SET dynamic_library_path = '/nowhere'");
+        await replica.AskAsync("SELECT pg_reload_conf()");
+        await Eventually.HoldsAsync("the replica objects, and names the plugin", TestServer.Soon, async () =>
+            (await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Stop)).Slots.Single().Objection.Contains("pgoutput", StringComparison.Ordinal), TestServer.Stop);
+    }
+
     private static JsonObject Configuration() => JsonNode.Parse("""
         {"slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}}, "postgresql": {"parameters": {"wal_level": "logical"}}}
         """)!.AsObject();
