@@ -20,6 +20,12 @@ public class A_primary_without_the_store
         Assert.Equal("P05", node.Board.Latest.RuleId);
     }
 
+    [Theory]
+    [InlineData(0, 2)]
+    [InlineData(26, 1)]
+    public void Waits_for_the_members_two_seconds_or_a_quarter_of_its_time(int renewedSecondsAgo, int waitSeconds) =>
+        Assert.Equal(waitSeconds, FailsafeView.Timeout(Given.Primary().WithLease(TimeSpan.FromSeconds(renewedSecondsAgo))).TotalSeconds, tolerance: 0.1);
+
     [Fact]
     public void Ends_in_time_when_one_member_is_silent()
     {

@@ -1,8 +1,12 @@
+using HaAgent.Core.Effects;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
+using HaAgent.Core.Tests.Loop;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Requests;
 
@@ -40,6 +44,19 @@ public class A_promise_to_a_leader_without_the_store
     public void Waits_for_the_answer_to_a_request_for_the_key() => Assert.Equal(
         ReasonId.LeaseRequestUnderWay,
         Decide(Given.Replica().Failsafe("a", "b").StoreSilent().State(s => s.With(new() { StoreRequest = StoreRequest.Acquiring }))).Reason.Id);
+
+    /// <summary>A restart of the agent would undo it.</summary>
+    [Fact]
+    public async Task Is_not_confirmed_when_it_cannot_be_saved()
+    {
+        var wake = new WakeUp();
+        var node = new LiveNode(new(new("b"), "demo", "", "", null), wake);
+        var effects = new FailsafeEffects(new NoPeers(), new PromisesInMemory { IsFull = true }, node, new(wake), TimeProvider.System, NullLogger.Instance);
+        var asked = new OperatorRequest.Promise(new("a"), Ttl);
+        var ticket = new Ticket(1, asked, Given.Now);
+        effects.Promise(ticket, asked);
+        Assert.Equal(503, Assert.IsType<TicketState.Finished>(await ticket.Finished).Code);
+    }
 
     [Fact]
     public void Keeps_a_replica_from_the_key_also_when_an_operator_names_it()

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -34,6 +35,28 @@ public class Consent
         await using var api = await MemberAsync(ticket => ticket.Finish(200, "Accepted"));
         var answer = await AskAsync($"http://127.0.0.1:{api.Port}/patroni", Patience);
         Assert.Equal((TimeSpan.FromSeconds(30), new Lsn(67108960)), (answer.PromisedFor, answer.Position));
+    }
+
+    /// <summary>Neither of them answers before the other one was asked.</summary>
+    [Fact]
+    public async Task Is_asked_of_all_members_at_once()
+    {
+        var asked = new ConcurrentQueue<Ticket>();
+        void AcceptWhenBothAreAsked(Ticket ticket)
+        {
+            asked.Enqueue(ticket);
+            if (asked.Count == 2)
+            {
+                Array.ForEach([.. asked], each => each.Finish(200, "Accepted"));
+            }
+        }
+
+        await using var one = await MemberAsync(AcceptWhenBothAreAsked);
+        await using var other = await MemberAsync(AcceptWhenBothAreAsked);
+        using var peers = Peers.Patient();
+        var answers = await peers.AskConsentAsync(
+            [new(new("n1"), $"http://127.0.0.1:{one.Port}/patroni"), new(new("n3"), $"http://127.0.0.1:{other.Port}/patroni")], Question, Patience, TestContext.Current.CancellationToken);
+        Assert.Equal(2, answers.Count(answer => answer.PromisedFor is not null));
     }
 
     [Fact]
