@@ -120,11 +120,12 @@ public class Synchronous_replication : ClusterTest
         await LogSaysAsync(leader, "Somebody else has changed /sync");
         var (hanging, other) = await SynchronousAndOtherAsync(leader);
 
-        var sender = await StopSendingAsync(leader, hanging);
+        var receiver = int.Parse((await hanging.QueryAsync("SELECT pid FROM pg_stat_wal_receiver"))!, System.Globalization.CultureInfo.InvariantCulture);
+        Assert.True(LinuxProcesses.Send(receiver, Signal.Stop));
         await LogSaysAsync(leader, $"The synchronous standby {hanging.Name} is connected and has confirmed nothing");
         await Eventually.HoldsAsync($"{other.Name} takes its place", Patience, async () => await RoleAsync(other) == "Sync Standby");
         await writer.NextAcknowledgementAsync(Soon);
-        Assert.True(LinuxProcesses.Send(sender, Signal.Continue));
+        Assert.True(LinuxProcesses.Send(receiver, Signal.Continue));
 
         await ConfigureAsync(new() { ["pause"] = true });
         await ConfigureAsync(new() { ["synchronous_mode"] = "quorum", ["synchronous_node_count"] = 5 });
@@ -179,13 +180,10 @@ public class Synchronous_replication : ClusterTest
     }
 
     /// <summary>From now on this standby gets nothing, though its connection stands.</summary>
-    /// <returns>The process that was stopped.</returns>
-    private static async Task<int> StopSendingAsync(AgentProcess leader, AgentProcess standby)
+    private static async Task StopSendingAsync(AgentProcess leader, AgentProcess standby)
     {
         var sender = await leader.QueryAsync($"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'");
-        var pid = int.Parse(sender!, System.Globalization.CultureInfo.InvariantCulture);
-        Assert.True(LinuxProcesses.Send(pid, Signal.Stop));
-        return pid;
+        Assert.True(LinuxProcesses.Send(int.Parse(sender!, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop));
     }
 
     private static async Task<long> ReceivedAsync(AgentProcess standby) => long.Parse(
