@@ -1,0 +1,97 @@
+name: CI
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+# A new commit cancels the previous run of its pull request. Every other run has a group of its own.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
+
+env:
+  # The build runs as root and the cache action as the runner user. Both must use the same package folder.
+  NUGET_PACKAGES: /home/runner/.nuget/packages
+
+# build.sh runs as root: it installs missing packages, and some tests create network namespaces and tmpfs mounts.
+# The test step times out before its job does, so that the results of a hung run are still uploaded.
+jobs:
+  test:
+    if: github.event_name == 'pull_request' || github.event_name == 'push'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 25
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # MinVer derives the version from git tags.
+          persist-credentials: false
+
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+          cache: true
+          cache-dependency-path: "**/packages.lock.json"
+
+      - name: Run the default tests
+        timeout-minutes: 22
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh test
+
+      - name: Make root's files readable for the cache and the upload
+        if: ${{ !cancelled() }}
+        run: sudo chown --recursive "$USER:" "$GITHUB_WORKSPACE" "$NUGET_PACKAGES"
+
+      - name: Upload the test results
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: test-results
+          path: artifacts/test-results
+
+  test-all:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # MinVer derives the version from git tags.
+          persist-credentials: false
+
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+          cache: true
+          cache-dependency-path: "**/packages.lock.json"
+
+      # build.sh uses micromamba to install the newest PostgreSQL from conda-forge.
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+
+      # build.sh downloads etcd from Debian sid, and apt needs Debian's keys to verify it.
+      - name: Install the Debian archive keyring
+        run: |
+          sudo apt-get update
+          sudo apt-get install --yes --no-install-recommends debian-archive-keyring
+
+      - name: Run all tests
+        timeout-minutes: 70
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh test --all
+
+      - name: Make root's files readable for the cache and the upload
+        if: ${{ !cancelled() }}
+        run: sudo chown --recursive "$USER:" "$GITHUB_WORKSPACE" "$NUGET_PACKAGES"
+
+      - name: Upload the test results
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: test-results
+          path: artifacts/test-results
