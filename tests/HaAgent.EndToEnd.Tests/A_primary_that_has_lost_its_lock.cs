@@ -15,7 +15,8 @@ public class A_primary_that_has_lost_its_lock : ClusterTest
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
         await old.KillAgentAsync();
-        LinuxProcesses.KillAll(() => [.. LinuxProcesses.WorkingBelow(old.Folder).Where(process => process.Title.Contains("haagent-guard", StringComparison.Ordinal))]);
+        LinuxProcesses.KillAll(
+            () => [.. LinuxProcesses.WorkingBelow(old.Folder).Where(p => p.ProgramName == "haagent-guard")]);
 
         await Eventually.HoldsAsync("its lock has expired", Patience, async () => await Cluster.ReadStoreAsync("leader") is null);
         await Eventually.HoldsAsync("a replica says why it waits", Soon, async () =>

@@ -40,7 +40,7 @@ public class The_log : ClusterTest
         // What the kernel sends to a process whose file has reached the limit; its default is the end.
         // By the program: the postmaster's command line names the run's folder, which may be called so too.
         var processes = LinuxProcesses.WorkingBelow(Node.Folder)
-            .Where(p => Path.GetFileName(p.Title.Split(' ')[0]) is "haagent" or "haagent-guard").ToList();
+            .Where(p => p.ProgramName is "haagent" or "haagent-guard").ToList();
         Assert.Equal(2, processes.Count); // the agent and its lease guard
         Assert.All(processes, process => Assert.True(LinuxProcesses.Send(process.Pid, Signal.FileTooLarge)));
         var lines = File.ReadLines(file).Count();

@@ -80,11 +80,11 @@ public static partial class LinuxProcesses
     public static LinuxProcess? Read(int pid)
     {
         string stat;
-        string title;
+        string commandLine;
         try
         {
             stat = File.ReadAllText($"/proc/{pid}/stat");
-            title = File.ReadAllText($"/proc/{pid}/cmdline").Replace('\0', ' ').Trim();
+            commandLine = File.ReadAllText($"/proc/{pid}/cmdline");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -98,7 +98,7 @@ public static partial class LinuxProcesses
             fields[0][0],
             int.Parse(fields[1], CultureInfo.InvariantCulture),
             int.Parse(fields[3], CultureInfo.InvariantCulture),
-            title);
+            commandLine.TrimEnd('\0').Split('\0'));
     }
 
     private static string WorkingFolder(int pid)
@@ -121,5 +121,13 @@ public static partial class LinuxProcesses
 }
 
 /// <param name="State">As in proc(5): R, S, D, T (stopped), Z.</param>
-/// <param name="Title">The command line, which PostgreSQL rewrites into what the process does.</param>
-public sealed record LinuxProcess(int Pid, char State, int Parent, int Session, string Title);
+/// <param name="Arguments">The argument vector, starting with the program. It has at least one element.</param>
+public sealed record LinuxProcess(int Pid, char State, int Parent, int Session, IReadOnlyList<string> Arguments)
+{
+    /// <summary>The file name of the program, without its directory.</summary>
+    public string ProgramName => Path.GetFileName(Arguments[0]);
+
+    /// <summary>The command line as <c>ps</c> shows it. PostgreSQL's child processes report their role there.</summary>
+    /// <remarks>A path may contain spaces, so use <see cref="Arguments"/> instead of splitting this.</remarks>
+    public string Title => string.Join(' ', Arguments).Trim();
+}
