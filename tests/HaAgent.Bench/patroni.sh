@@ -52,7 +52,8 @@ done
 /usr/bin/python3 -m compileall -q "$modules" # as an installation does: or every start would compile
 
 for program in patroni patronictl; do
-  printf '#!/bin/sh\nPYTHONPATH=%s exec /usr/bin/python3 %s "$@"\n' "$modules" "$folder/root/usr/bin/$program" >"$folder/$program"
+  script=$folder/root/usr/bin/$program
+  printf '#!/bin/sh\nPYTHONPATH=%s exec /usr/bin/python3 %s "$@"\n' "${modules@Q}" "${script@Q}" >"$folder/$program"
   chmod 755 "$folder/$program"
 done
 "$folder/patroni" --version >&2 || {

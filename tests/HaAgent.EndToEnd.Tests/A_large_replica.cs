@@ -94,12 +94,14 @@ public class A_large_replica : ClusterTest
                 """);
         }
 
-        return $"pgbackrest --config={file} --stanza=large";
+        return $"pgbackrest --config={ShellText.Quote(file)} --stanza=large";
     }
 
     /// <summary>For statements that take longer than a test's connection waits.</summary>
     private static Task<string> SqlAsync(AgentProcess node, string sql) =>
-        ShellAsync($"{node.Configuration.BinFolder}/psql -XAt -h {node.Configuration.RunFolder} -p {node.Configuration.PostgresPort} -U postgres -c \"{sql}\"");
+        ShellAsync($"{ShellText.Quote(node.Configuration.BinFolder)}/psql -XAt "
+            + $"-h {ShellText.Quote(node.Configuration.RunFolder)} "
+            + $"-p {node.Configuration.PostgresPort} -U postgres -c \"{sql}\"");
 
     private static async Task<string> ShellAsync(string command)
     {

@@ -21,7 +21,8 @@ public class A_server_that_was_there_before : ClusterTest
         var file = Path.Combine(node.Folder, "generated.yml");
 
         var generated = await AgentAsync(Password + "\n",
-            "--generate-config", "--dsn", $"host={node.Configuration.RunFolder} port={node.Configuration.PostgresPort} user=postgres", file);
+            "--generate-config", "--dsn",
+            $"host='{node.Configuration.RunFolder}' port={node.Configuration.PostgresPort} user=postgres", file);
 
         Assert.True(generated.ExitCode == 0, generated.Err);
         Assert.DoesNotContain("mine", generated.Out + generated.Err, StringComparison.Ordinal);

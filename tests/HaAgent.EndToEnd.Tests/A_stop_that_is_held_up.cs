@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
@@ -15,7 +16,8 @@ public class A_stop_that_is_held_up : ClusterTest
     {
         using var folder = TempFolder.Create("h");
         var hang = folder.File("hang");
-        var archiving = new JsonObject { ["archive_mode"] = "on", ["archive_command"] = $"while test -e {hang}; do sleep 0.1; done" };
+        var command = $"while test -e {ShellText.Quote(hang)}; do sleep 0.1; done";
+        var archiving = new JsonObject { ["archive_mode"] = "on", ["archive_command"] = command };
         var old = await StartAsync(new ClusterOptions { MoreDcs = new() { ["postgresql"] = new JsonObject { ["parameters"] = archiving } } });
         var (candidate, hung) = (Cluster.Nodes.First(n => n != old), Cluster.Nodes.Last(n => n != old));
         await using var writer = Cluster.StartWriter(Pace);

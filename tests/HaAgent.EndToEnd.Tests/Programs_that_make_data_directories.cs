@@ -27,7 +27,7 @@ public sealed class Programs_that_make_data_directories : ClusterTest
                     ["method"] = "restore",
                     ["restore"] = new JsonObject
                     {
-                        ["command"] = Program(folder, "restore", $"""cp -a {backup}/. "$to" """),
+                        ["command"] = Program(folder, "restore", $"""cp -a {ShellText.Quote(backup)}/. "$to" """),
                         ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" }, // so it ends with the WAL that is there
                     },
                 },
@@ -105,12 +105,12 @@ public sealed class Programs_that_make_data_directories : ClusterTest
         var path = folder.File(name);
         File.WriteAllText(path, $"""
             #!/bin/sh -e
-            PATH={PostgresInstallation.BinDirectory}:$PATH
+            PATH={ShellText.Quote(PostgresInstallation.BinDirectory)}:$PATH
             for word; do case $word in --datadir=*) to=$(echo "$word" | cut -d= -f2-) ;; --connstring=*) from=$(echo "$word" | cut -d= -f2-) ;; esac; done
             {script}
             touch "$0.done"
             """);
         File.SetUnixFileMode(path, (UnixFileMode)0b111_101_101);
-        return path;
+        return ShellText.Quote(path);
     }
 }

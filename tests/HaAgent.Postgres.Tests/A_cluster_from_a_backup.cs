@@ -12,7 +12,8 @@ public class A_cluster_from_a_backup
     {
         await using var a = await ArchivingAsync();
         var target = await WriteAroundTargetAsync(a);
-        await using var b = await OpenAsync(a, new() { ["restore_command"] = $"cp {a.Folder}/archive/%f %p", ["recovery_target_name"] = target });
+        await using var b = await OpenAsync(
+            a, new() { ["restore_command"] = $"cp '{a.Folder}/archive/%f' %p", ["recovery_target_name"] = target });
 
         TestServer.Succeeds(await b.Server.InitializeAsync(TestServer.Stop));
         Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
@@ -33,7 +34,9 @@ public class A_cluster_from_a_backup
     public async Task That_cannot_be_reached_says_why_and_leaves_nothing()
     {
         await using var a = await ArchivingAsync();
-        await using var b = await OpenAsync(a, new() { ["restore_command"] = $"cp {a.Folder}/archive/%f %p", ["recovery_target_name"] = "never made" });
+        await using var b = await OpenAsync(
+            a,
+            new() { ["restore_command"] = $"cp '{a.Folder}/archive/%f' %p", ["recovery_target_name"] = "never made" });
 
         var result = await b.Server.InitializeAsync(TestServer.Stop);
 
@@ -48,7 +51,7 @@ public class A_cluster_from_a_backup
     public async Task Ends_with_its_server_when_it_is_called_off_during_recovery()
     {
         await using var a = await ArchivingAsync();
-        await using var b = await OpenAsync(a, new() { ["restore_command"] = $"touch {a.Folder}/asked; sleep 1000" });
+        await using var b = await OpenAsync(a, new() { ["restore_command"] = $"touch '{a.Folder}/asked'; sleep 1000" });
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(TestServer.Stop);
         var making = b.Server.InitializeAsync(enough.Token);
         await Eventually.HoldsAsync("WAL is asked for", TestServer.Soon, () => File.Exists(Path.Combine(a.Folder, "asked")), TestServer.Stop);
@@ -94,7 +97,7 @@ public class A_cluster_from_a_backup
             var archive = Path.Combine((string)parameters["unix_socket_directories"]!, "archive");
             Directory.CreateDirectory(archive);
             parameters["archive_mode"] = true;
-            parameters["archive_command"] = $"cp %p {archive}/%f.part && mv {archive}/%f.part {archive}/%f";
+            parameters["archive_command"] = $"cp %p '{archive}/%f.part' && mv '{archive}/%f.part' '{archive}/%f'";
         });
         await a.AskAsync("CREATE TABLE t (x text)");
         await using var backup = await TestServer.OpenAsync("backup", folder: a.Folder);
@@ -118,7 +121,8 @@ public class A_cluster_from_a_backup
         {
             var directory = (string)configuration["postgresql"]!["data_dir"]!;
             configuration["postgresql"]!["authentication"]!["superuser"]!["password"] = "of its own";
-            var source = $"SOURCE=\"host={a.Folder} port={a.Options.Port} user=postgres password='{a.Options.Superuser.Password}'\"";
+            var source = $"SOURCE=\"host='{a.Folder}' port={a.Options.Port} user=postgres "
+                + $"password='{a.Options.Superuser.Password}'\"";
             configuration["bootstrap"] = new JsonObject
             {
                 ["method"] = "restore",

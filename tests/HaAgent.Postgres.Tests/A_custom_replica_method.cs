@@ -4,6 +4,7 @@ using HaAgent.Core.Server;
 using HaAgent.Postgres.Control;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -105,8 +106,10 @@ public class A_custom_replica_method
     public async Task Is_tried_without_a_leader_only_if_it_needs_none()
     {
         await using var a = await TestServer.PrimaryAsync();
+        var copy = $"""cp -a {ShellText.Quote(a.Options.DataDirectory)}/. "$DIRECTORY" """;
         await using var b = await OpenAsync(
-            a, [("basebackup", ""), ("needs", "exit 1"), ("backup", $"""cp -a {a.Options.DataDirectory}/. "$DIRECTORY" """)], section => section["backup"]!["no_leader"] = true);
+            a, [("basebackup", ""), ("needs", "exit 1"), ("backup", copy)],
+            section => section["backup"]!["no_leader"] = true);
         await a.StopAsync();
 
         TestServer.Succeeds(await b.Server.CloneAsync(new(null), TestServer.Stop));
@@ -129,12 +132,18 @@ public class A_custom_replica_method
             change?.Invoke(section);
         });
 
-    /// <returns>The path of a new program.</returns>
+    /// <returns>The path of a new program, quoted for a <c>command</c> setting.</returns>
     internal static string Program(string folder, string name, string dataDirectory, string script)
     {
         var path = Path.Combine(folder, name);
-        File.WriteAllText(path, $"#!/bin/sh\nPATH={PostgresInstallation.BinDirectory}:$PATH\nDIRECTORY='{dataDirectory}'\n{script}\n");
+        File.WriteAllText(path, $"""
+            #!/bin/sh
+            PATH={ShellText.Quote(PostgresInstallation.BinDirectory)}:$PATH
+            DIRECTORY={ShellText.Quote(dataDirectory)}
+            {script}
+
+            """);
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        return path;
+        return ShellText.Quote(path);
     }
 }

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -146,7 +147,8 @@ public class A_diverged_server
         await using var a = await TestServer.PrimaryAsync(change: configuration =>
         {
             var section = configuration["postgresql"]!;
-            section["recovery_conf"] = new JsonObject { ["restore_command"] = $"mv {section["data_dir"]}.%f %p" };
+            var prefix = ShellText.Quote((string)section["data_dir"]!);
+            section["recovery_conf"] = new JsonObject { ["restore_command"] = $"mv {prefix}.%f \"%p\"" };
             section["rewind"] = new JsonArray("no-sync");
         });
         await using var b = await a.ReplicaAsync("b");

@@ -52,7 +52,7 @@ public class A_pause_of_replay
         Assert.SkipWhen(PostgresInstallation.Major < 14, EndsInstead);
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
-        await b.AskAsync($"ALTER SYSTEM SET restore_command = 'cp {a.Options.DataDirectory}/pg_wal/%f %p'");
+        await b.AskAsync($"ALTER SYSTEM SET restore_command = 'cp \"{a.Options.DataDirectory}/pg_wal/%f\" %p'");
         await b.AskAsync("SELECT pg_reload_conf()");
         await b.AskAsync("SELECT pg_wal_replay_pause()");
         await PausedAsync(b);

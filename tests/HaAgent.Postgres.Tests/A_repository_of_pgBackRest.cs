@@ -3,6 +3,7 @@ using HaAgent.Core.Server;
 using HaAgent.Postgres.Config;
 using HaAgent.Postgres.Control;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -83,7 +84,11 @@ public class A_repository_of_pgBackRest
     }
 
     /// <summary>On a host of its own, a node has its directory in its configuration file.</summary>
-    private static string Program(string folder, JsonNode directory) => $"pgbackrest --config={folder}/pgbackrest.conf --stanza=demo --pg1-path={directory}";
+    private static string Program(string folder, JsonNode directory) =>
+        "pgbackrest " + string.Join(' ', Options(folder, directory).Select(ShellText.Quote));
+
+    private static string[] Options(string folder, JsonNode directory) =>
+        [$"--config={folder}/pgbackrest.conf", "--stanza=demo", $"--pg1-path={directory}"];
 
     private static Task ConfigureAsync(TestServer a) => File.WriteAllTextAsync(Path.Combine(a.Folder, "pgbackrest.conf"), $"""
         [global]
@@ -100,7 +105,8 @@ public class A_repository_of_pgBackRest
     private static async Task RunAsync(TestServer a, params string[] words)
     {
         var result = await new ProcessRunner(TestServer.Clock).RunAsync(
-            new("pgbackrest", [.. Program(a.Folder, a.Options.DataDirectory).Split(' ').Skip(1), .. words]), TimeSpan.FromMinutes(2), TestServer.Stop);
+            new("pgbackrest", [.. Options(a.Folder, a.Options.DataDirectory), .. words]),
+            TimeSpan.FromMinutes(2), TestServer.Stop);
         Assert.SkipWhen(result.Complaint.Contains("VersionNotSupported", StringComparison.Ordinal), "this pgBackRest does not know this version of PostgreSQL yet");
         Assert.True(result.Succeeded, $"{words[0]}: {result.Complaint}");
     }

@@ -1,6 +1,7 @@
 using HaAgent.Core.Server;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -59,7 +60,8 @@ public class A_rewind_that_was_broken_off
         await a.AskAsync("CREATE TABLE lost()");
         await a.StopAsync();
         var said = Path.Combine(Path.GetDirectoryName(a.Options.DataDirectory)!, "said");
-        await using var c = await WithToolAsync(a, $"'{PostgresInstallation.BinDirectory}/pg_rewind' \"$@\" 2>'{said}'");
+        var rewind = ShellText.Quote(Path.Combine(PostgresInstallation.BinDirectory, "pg_rewind"));
+        await using var c = await WithToolAsync(a, $"{rewind} \"$@\" 2>{ShellText.Quote(said)}");
         var rewound = await c.Server.RewindAsync(b.Upstream, TestServer.Stop);
         Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
         Assert.Contains("need to copy", await File.ReadAllTextAsync(said, TestServer.Stop), StringComparison.Ordinal);

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -80,7 +81,9 @@ public class A_standby_cluster
             section["create_replica_methods"] = new JsonArray("basebackup");
             section["backup"] = new JsonObject
             {
-                ["command"] = A_custom_replica_method.Program(a.Folder, "backup", (string)section["data_dir"]!, $"""cp -a {a.Options.DataDirectory}/. "$DIRECTORY" """),
+                ["command"] = A_custom_replica_method.Program(
+                    a.Folder, "backup", (string)section["data_dir"]!,
+                    $"""cp -a {ShellText.Quote(a.Options.DataDirectory)}/. "$DIRECTORY" """),
                 ["no_leader"] = true,
             };
         });

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Config;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -116,7 +117,10 @@ public class A_value_that_PostgreSQL_refuses
         await using var a = await TestServer.OpenAsync();
         var looks = Path.Combine(a.Folder, "looks");
         var postgres = Path.Combine(a.Folder, "postgres");
-        await File.WriteAllTextAsync(postgres, $"#!/bin/sh\necho one >>{looks}\necho 'FATAL:  it is broken' >&2\nexit 1\n", TestServer.Stop);
+        await File.WriteAllTextAsync(
+            postgres,
+            $"#!/bin/sh\necho one >>{ShellText.Quote(looks)}\necho 'FATAL:  it is broken' >&2\nexit 1\n",
+            TestServer.Stop);
         File.SetUnixFileMode(postgres, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var changed = (JsonObject)a.Configuration.DeepClone();
         changed["postgresql"]!["bin_dir"] = a.Folder;
@@ -149,7 +153,7 @@ public class A_value_that_PostgreSQL_refuses
             $"""
             #!/bin/sh
             [ "$1" = --version ] && echo 'postgres (PostgreSQL) 15.99' && exit
-            exec {PostgresInstallation.BinDirectory}/postgres "$@"
+            exec {ShellText.Quote(PostgresInstallation.BinDirectory)}/postgres "$@"
             """,
             TestServer.Stop);
         File.SetUnixFileMode(postgres, UnixFileMode.UserRead | UnixFileMode.UserExecute);
