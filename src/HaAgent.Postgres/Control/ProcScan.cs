@@ -7,14 +7,13 @@ namespace HaAgent.Postgres.Control;
 /// <summary>One process that works in a data directory.</summary>
 /// <param name="Title">Its command line with blanks between the words; PostgreSQL's children write what they are
 /// there.</param>
-internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title)
+/// <param name="IsSingleUser">Whether it was started with <c>--single</c>.</param>
+internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, bool IsSingleUser = false)
 {
     /// <summary>
     /// A child of a postmaster: it calls itself <c>postgres: ...</c>. A postmaster's title is its command line.
     /// </summary>
     public bool IsChild => Title.StartsWith("postgres: ", StringComparison.Ordinal);
-
-    public bool IsSingleUser => Title.Contains(" --single", StringComparison.Ordinal);
 }
 
 /// <summary>Finds the processes of a data directory through <c>/proc</c> only.</summary>
@@ -37,7 +36,10 @@ internal static partial class ProcScan
         {
             if (IsMember(pid, directories))
             {
-                found.Add(new(pid, ParentOf(pid), TitleOf(pid)));
+                // Match at an argument boundary: a path may contain " --single".
+                var commandLine = ReadSmall(pid, "cmdline");
+                var isSingleUser = commandLine.AsSpan().IndexOf("\0--single"u8) >= 0;
+                found.Add(new(pid, ParentOf(pid), TitleFrom(commandLine), isSingleUser));
             }
         }
 
@@ -131,11 +133,7 @@ internal static partial class ProcScan
                 : 0;
     }
 
-    public static string TitleOf(int pid)
-    {
-        var bytes = ReadSmall(pid, "cmdline");
-        return Encoding.UTF8.GetString(bytes).Replace('\0', ' ').TrimEnd();
-    }
+    public static string TitleOf(int pid) => TitleFrom(ReadSmall(pid, "cmdline"));
 
     public static string? WorkingDirectory(int pid)
     {
@@ -156,6 +154,9 @@ internal static partial class ProcScan
         var name = executable.EndsWith(Deleted, StringComparison.Ordinal) ? executable[..^Deleted.Length] : executable;
         return name[(name.LastIndexOf('/') + 1)..] is "postgres" or "postmaster";
     }
+
+    private static string TitleFrom(byte[] commandLine) =>
+        Encoding.UTF8.GetString(commandLine).Replace('\0', ' ').TrimEnd();
 
     private static int ParentOf(int pid) =>
         StatFields(pid) is { Length: > 1 } fields

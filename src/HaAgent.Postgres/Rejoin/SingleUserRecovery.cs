@@ -51,17 +51,22 @@ internal sealed class SingleUserRecovery(ServerContext context)
         return result.Succeeded ? null : result.Complaint;
     }
 
-    /// <summary><c>postmaster.opts</c> holds the last command line: words in double quotes.</summary>
+    /// <summary>Returns the <c>--name=value</c> arguments in the content of <c>postmaster.opts</c>.</summary>
+    /// <remarks>PostgreSQL writes the program unquoted, then each argument in double quotes without escaping.</remarks>
     internal static IEnumerable<(string Name, string Value)> ParseOptions(string content)
     {
-        foreach (var word in content.Trim().Split("\" \"").Select(word => word.Trim('"')))
+        var start = content.IndexOf(" \"-", StringComparison.Ordinal);
+        var end = content.LastIndexOf('"');
+        if (start < 0 || end < start + 2)
         {
-            // The first word is `program "first argument`, hence the search for the dashes.
-            var at = word.IndexOf("--", StringComparison.Ordinal);
-            var equals = at < 0 ? -1 : word.IndexOf('=', at);
-            if (equals > 0)
+            yield break;
+        }
+
+        foreach (var argument in content[(start + 2)..end].Split("\" \""))
+        {
+            if (argument.Split('=', 2) is [['-', '-', .. var name], var value])
             {
-                yield return (word[(at + 2)..equals].Replace('-', '_'), word[(equals + 1)..]);
+                yield return (name.Replace('-', '_'), value);
             }
         }
     }
