@@ -15,22 +15,21 @@ internal static class CopiedSettings
 
     private const string Mark = "# (of the member that this was copied from) ";
 
-    private const string SocketDirectories = "unix_socket_directories";
-
     /// <summary>The agent sets the addresses and the places of files itself.</summary>
     private static readonly string[] Always =
         ["data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "listen_addresses", "port"];
 
     /// <summary>Names a place on this machine, which may be missing.</summary>
-    public static bool NamesAPlace(ConfSetting setting) => Array.IndexOf(Always, setting.Name) >= 0 || setting.Name == SocketDirectories;
+    public static bool NamesAPlace(ConfSetting setting) =>
+        Array.IndexOf(Always, setting.Name) >= 0 || setting.Name == SocketDirectories.Parameter;
 
     /// <summary>Is right only on the machine for which it was written.</summary>
     /// <param name="dataDirectory">A relative socket directory lies below it.</param>
     public static bool IsOfOneMachine(ConfSetting setting, string dataDirectory) =>
         Array.IndexOf(Always, setting.Name) >= 0
         || setting.IsBrokenInclude()
-        || (setting.Name == SocketDirectories && setting.Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Any(folder => folder[0] != '@' && !UnixFile.IsWritable(Path.GetFullPath(folder.Trim('"'), dataDirectory))));
+        || (setting.Name == SocketDirectories.Parameter && SocketDirectories.Split(setting.Value)
+            .Any(folder => folder[0] != '@' && !UnixFile.IsWritable(Path.GetFullPath(folder, dataDirectory))));
 
     /// <summary>
     /// Certificates outside of the data directory are not copied, and PostgreSQL does not start without them. But a server without TLS would be

@@ -22,7 +22,9 @@ internal static class SocketDirectories
         for (var i = 0; i <= list.Length; i++)
         {
             var c = i < list.Length ? list[i] : ',';
-            if (c == '"')
+
+            // As in PostgreSQL, a quote inside an unquoted item is an ordinary character.
+            if (c == '"' && (quoted || string.IsNullOrWhiteSpace(item.ToString())))
             {
                 var doubled = quoted && i + 1 < list.Length && list[i + 1] == '"';
                 i += doubled ? 1 : 0;

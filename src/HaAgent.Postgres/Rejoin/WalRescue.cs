@@ -87,6 +87,6 @@ internal sealed partial class WalRescue(ServerContext context)
         new Command("/bin/sh", ["-c", command]) { WorkingDirectory = context.DataDirectory, PlainLocale = false },
             PerFile, stop);
 
-    [GeneratedRegex("could not open file \"[^\"]*/pg_wal/(?<file>[0-9A-F]{24})\"")]
+    [GeneratedRegex("could not open file \".*?/pg_wal/(?<file>[0-9A-F]{24})\"")]
     private static partial Regex Missing();
 }
