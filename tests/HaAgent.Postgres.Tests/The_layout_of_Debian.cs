@@ -4,6 +4,7 @@ using HaAgent.Postgres.Config;
 using HaAgent.Postgres.Control;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -79,7 +80,8 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         Assert.DoesNotContain(start, a.Log.ToString(), StringComparison.Ordinal);
 
         await a.RestartAgentAsync(() => File.WriteAllTextAsync(start, "# a comment\nauto\n", TestServer.Stop));
-        Assert.Single(a.Log.Lines, line => line.Contains($"Run: echo disabled | sudo tee {start}", StringComparison.Ordinal));
+        var advice = $"Run: echo disabled | sudo tee {ShellText.Quote(start)}";
+        Assert.Single(a.Log.Lines, line => line.Contains(advice, StringComparison.Ordinal));
 
         File.Delete(start);
         Assert.Null(DebianBoot.FindRisk(a.Options)); // such a folder means nothing where Debian does not look

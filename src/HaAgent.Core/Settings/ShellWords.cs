@@ -52,6 +52,21 @@ public static class ShellWords
         return words;
     }
 
+    /// <summary>Quotes an argument for a POSIX shell, unless no character in it needs quoting.</summary>
+    public static string Quote(string argument)
+    {
+        ArgumentNullException.ThrowIfNull(argument);
+        if (argument.Length > 0 && argument.All(IsSafe))
+        {
+            return argument;
+        }
+
+        return $"'{argument.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    }
+
+    private static bool IsSafe(char c) =>
+        char.IsAsciiLetterOrDigit(c) || "_@%+=:,./-".Contains(c, StringComparison.Ordinal);
+
     private static int Take(char c, int at, StringBuilder word)
     {
         word.Append(c);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
 
@@ -50,7 +51,7 @@ internal static class DebianBoot
         }
 
         return $"{file} {(exists ? "says 'auto'" : "is missing")}, so Debian starts this server at boot without asking the agent. After a failover an old "
-            + $"primary would take writes beside the new one. Run: echo disabled | sudo tee {file}";
+            + $"primary would take writes beside the new one. Run: echo disabled | sudo tee {ShellWords.Quote(file)}";
     }
 
     private static bool HasDebiansShape(PostgresOptions options) =>

@@ -131,11 +131,13 @@ internal static class GenerateCommand
             text.Append($"\nPostgreSQL listens on {hosts} only, where no other member reaches it: correct postgresql.listen.");
         }
 
+        var argument = ShellWords.Quote(path);
         if (Environment.UserName == "root")
         {
-            text.Append($"\nIt belongs to root. Give it to the user that the agent runs as, for example: chown postgres {path}");
+            text.Append("\nIt belongs to root. Give it to the user that the agent runs as, for example: ")
+                .Append($"chown postgres {argument}");
         }
 
-        return text.Append($"\nThen check it: haagent --validate-config {path}").ToString();
+        return text.Append($"\nThen check it: haagent --validate-config {argument}").ToString();
     }
 }

@@ -47,6 +47,7 @@ public sealed class A_sample_configuration : IDisposable
         Assert.Equal("10.0.0.1:2379", (string?)root["etcd3"]!["hosts"]![0]);
         Assert.DoesNotContain("secret", run.Err, StringComparison.Ordinal);
         Assert.Contains("postgresql.authentication.replication.password", run.Err, StringComparison.Ordinal); // is still to be filled in
+        Assert.Contains($"haagent --validate-config {ShellText.Quote(file)}", run.Err, StringComparison.Ordinal);
     }
 
     [Fact]
