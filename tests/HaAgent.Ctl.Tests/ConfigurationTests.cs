@@ -57,7 +57,7 @@ public sealed class The_configuration : IDisposable
     public async Task Is_not_needed_for_the_own_version()
     {
         var run = await RunAsync("-c", "/nowhere.yaml", "version");
-        Assert.Equal((0, "haagentctl version 0.1.0\n"), (run.Code, run.Out));
+        Assert.Equal((0, "haagentctl version 0.0.0\n"), (run.Code, run.Out));
     }
 
     [Fact]

@@ -82,7 +82,7 @@ public class History
 public class Version
 {
     [Theory]
-    [InlineData("haagentctl", "haagentctl version 0.1.0\n")]
+    [InlineData("haagentctl", "haagentctl version 0.0.0\n")]
     [InlineData("patronictl", "patronictl version 4.1.4\n")]
     public async Task Depends_on_the_name_of_the_call_and_needs_no_configuration(string program, string printed)
     {
@@ -101,7 +101,7 @@ public class Version
         cluster["members/n3"] = """{"state":"stopped"}""";
         var run = await new Call(cluster).RunAsync("version", "batman");
         Assert.StartsWith(
-            "haagentctl version 0.1.0\n\nn0: Patroni 4.1.4 PostgreSQL 16.4\nn1: Patroni 2.0.0 PostgreSQL 9.6.24\nn2: failed to get version: ",
+            "haagentctl version 0.0.0\n\nn0: Patroni 4.1.4 PostgreSQL 16.4\nn1: Patroni 2.0.0 PostgreSQL 9.6.24\nn2: failed to get version: ",
             run.Out, Ordinal);
         Assert.Equal((0, 6), (run.Code, run.Out.Split('\n').Length));
         Assert.Equal(["GET /patroni", "GET /patroni"], member.Asked);

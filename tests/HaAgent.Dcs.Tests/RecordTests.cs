@@ -194,7 +194,7 @@ public sealed class A_stored_record
             "{" + Head + ",\"state\":\"running\",\"role\":\"primary\",\"version\":\"4.1.4\",\"checkpoint_after_promote\":false,"
             + "\"tags\":{\"datacenter\":\"dc\\u00e9\"},\"pending_restart\":true,"
             + "\"pending_restart_reason\":{\"wal_level\":{\"old_value\":\"replica\",\"new_value\":\"logical\"}},"
-            + "\"xlog_location\":67109768,\"timeline\":2,\"pause\":true,\"haagent\":{\"version\":\"0.1.0\",\"features\":[\"short-ttl\"]}}",
+            + "\"xlog_location\":67109768,\"timeline\":2,\"pause\":true,\"haagent\":{\"version\":\"0.0.0\",\"features\":[\"short-ttl\"]}}",
             json);
         Assert.False(Member(json).CheckpointAfterPromote);
     }

@@ -1,3 +1,5 @@
+using System.Reflection;
+
 namespace HaAgent.Core.Settings;
 
 /// <summary>Versions this product speaks as.</summary>
@@ -6,6 +8,8 @@ public static class ProductVersion
     /// <summary>The Patroni version whose records and answers are emulated; peers parse it.</summary>
     public const string Compatibility = "4.1.4";
 
-    /// <summary>The own version, published under <c>haagent</c>.</summary>
-    public const string Own = "0.1.0";
+    /// <summary>The semantic version of the running program. The build derives it from git tags.</summary>
+    public static string Own { get; } =
+        Assembly.GetEntryAssembly()?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
+            .Split('+')[0] ?? "0.0.0";
 }

@@ -37,9 +37,9 @@ public class A_cluster_with_short_times
     public void Tells_its_members_by_the_leaders_record_when_its_lease_is_short_and_no_sooner()
     {
         using var node = new VirtualNode(Asked).Started();
-        Assert.Equal("""{"version":"0.1.0","features":["short-ttl"]}""", node.Store.Own!["haagent"]!.ToJsonString());
+        Assert.Equal("""{"version":"0.0.0","features":["short-ttl"]}""", node.Store.Own!["haagent"]!.ToJsonString());
         node.Time.RunUntil(() => node.Store.Own["haagent"]!["ttl"] is not null, Wait + TimeSpan.FromSeconds(5));
-        Assert.Equal(("""{"version":"0.1.0","features":["short-ttl"],"ttl":5}""", 5),
+        Assert.Equal(("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
             (node.Store.Own["haagent"]!.ToJsonString(), node.Store.KeyTtl.TotalSeconds));
     }
 

@@ -25,7 +25,7 @@ public class Documents
             + "\"tags\": {\"dc\": \"d\\u00e91\"}, \"database_system_identifier\": \"7710413840860529352\", \"pending_restart\": true, "
             + "\"pending_restart_reason\": {\"wal_level\": {\"old_value\": \"replica\", \"new_value\": \"logical\"}}, "
             + "\"patroni\": {\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}, "
-            + "\"haagent\": {\"version\": \"0.1.0\", \"rule\": \"P90\", \"reason\": \"no action. I am (n1), the leader with the lock\", "
+            + "\"haagent\": {\"version\": \"0.0.0\", \"rule\": \"P90\", \"reason\": \"no action. I am (n1), the leader with the lock\", "
             + $"\"process\": \"{StatusDocument.ProcessId}\"}}}}",
             (await api.AskAsync("GET", "/")).Body);
     }

@@ -194,7 +194,7 @@ public class Requests_on_the_wire
         var document = await api.AskAsync("GET", "/primary");
         Assert.Equal(["Server", "Date", "Content-Type", "X-Frame-Options", "Content-Length", "Connection"], document.HeaderNames);
         Assert.Equal("application/json", document.Header("Content-Type"));
-        Assert.Equal("HaAgent/0.1.0", document.Header("Server"));
+        Assert.Equal("HaAgent/0.0.0", document.Header("Server"));
         Assert.Equal("text/plain", (await api.AskAsync("GET", "/metrics")).Header("Content-Type"));
         var page = await api.AskAsync("POST", "/nothing");
         Assert.DoesNotContain("X-Frame-Options", page.HeaderNames);
@@ -203,8 +203,8 @@ public class Requests_on_the_wire
     [Theory]
     [InlineData("Minimal", "Patroni/4.1.4")]
     [InlineData("productonly", "Patroni")]
-    [InlineData("ORIGINAL", "HaAgent/0.1.0")]
-    [InlineData("else", "HaAgent/0.1.0")]
+    [InlineData("ORIGINAL", "HaAgent/0.0.0")]
+    [InlineData("else", "HaAgent/0.0.0")]
     public async Task Name_the_server_as_configured(string tokens, string expected)
     {
         var options = RestApiOptions.Read(new JsonObject
