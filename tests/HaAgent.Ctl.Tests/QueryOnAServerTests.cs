@@ -4,9 +4,13 @@ using HaAgent.Ctl.Tests.Doubles;
 namespace HaAgent.Ctl.Tests;
 
 /// <summary>Against a real PostgreSQL.</summary>
-public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealServer>
+public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealServer>, IAsyncLifetime
 {
     private readonly Dictionary<string, string> _environment = new() { ["PGUSER"] = "postgres" };
+
+    public ValueTask InitializeAsync() => new(server.WaitUntilReadyAsync());
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
     public async Task Keeps_what_json_has_a_type_for_and_prints_the_rest_as_text()

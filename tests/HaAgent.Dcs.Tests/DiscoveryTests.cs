@@ -29,7 +29,7 @@ internal sealed class TestDomain : IAsyncDisposable
         await StopAsync();
         string[] known = [.. records.Select(record => record.Split(' ')).Select(r => $"--srv-host={r[0]}.example.test,{r[1]},{r[2]}")];
         _process = ChildProcess.Start(new ChildProcessSpec(
-            "dnsmasq",
+            InstalledPrograms.Dnsmasq,
             [
                 "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--local=/test/", "--listen-address=127.0.0.1",
                 "--bind-interfaces", "--pid-file=", $"--user={ServiceUser.Name}", $"--port={_port}", .. known,

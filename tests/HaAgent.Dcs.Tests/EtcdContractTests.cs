@@ -1,19 +1,16 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Etcd;
+using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;
 
 /// <summary>One etcd for all tests of the contract; each test has a cluster of its own in it.</summary>
-public sealed class SharedEtcd : IAsyncLifetime
+public sealed class SharedEtcd : SharedServer<EtcdServers>, IAsyncLifetime
 {
-    public EtcdServers Servers { get; private set; } = null!;
-
-    public async ValueTask InitializeAsync() => Servers = await EtcdServers.StartAsync();
-
-    public ValueTask DisposeAsync() => Servers.DisposeAsync();
+    protected override Task<EtcdServers> StartAsync() => EtcdServers.StartAsync();
 }
 
 public sealed class Etcd(SharedEtcd etcd) : DcsContract, IClassFixture<SharedEtcd>
@@ -22,7 +19,7 @@ public sealed class Etcd(SharedEtcd etcd) : DcsContract, IClassFixture<SharedEtc
 
     protected override IDcs Start(string name)
     {
-        var section = new JsonObject { ["hosts"] = etcd.Servers.Hosts };
+        var section = new JsonObject { ["hosts"] = etcd.Value.Hosts };
         var options = EtcdOptions.Read(section, _scope, "service", name);
         return EtcdDcs.Start(options, EtcdTiming.Default, TimeProvider.System, new Random(1), NullLogger.Instance);
     }

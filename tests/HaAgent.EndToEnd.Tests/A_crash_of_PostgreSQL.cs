@@ -9,6 +9,7 @@ public class A_crash_of_PostgreSQL : ClusterTest
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     [Fact]
+    [Quick]
     public async Task On_the_primary_is_seen_at_once_and_costs_no_acknowledged_row()
     {
         // The longest cycle there is: whoever waits for the next tick would be caught.

@@ -9,6 +9,7 @@ namespace HaAgent.EndToEnd.Tests;
 public class A_diverged_primary : ClusterTest
 {
     [Fact]
+    [Quick]
     public async Task Is_rewound_and_follows_and_its_private_rows_are_gone() => await IsRewoundAsync(new ClusterOptions { LoopWaitSeconds = 1 });
 
     /// <summary>As many configurations have it: pg_rewind could not copy from a leader with its socket there.</summary>
@@ -37,8 +38,7 @@ public class A_diverged_primary : ClusterTest
         await Cluster.RequireOneReplicaAsync();
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
-        await old.LoseHostAsync();
-        await Cluster.Store.EndLeaseAsync(await Cluster.LeaderKeyAsync()); // how long it runs is another test's subject
+        await Cluster.LoseHostAndLeaseAsync(old);
         var successor = await Cluster.WaitForLeaderAsync(Patience, otherThan: old);
         await writer.NextAcknowledgementAsync(Soon);
 

@@ -26,8 +26,7 @@ public class A_leader_that_missed_another : ClusterTest
             await SomeWritesAsync(writer);
             await b.QueryAsync($"INSERT INTO {WriterClient.Table} VALUES ({-round})");
             var abandoned = await TimelineAsync(b);
-            await b.LoseHostAsync();
-            await Cluster.Store.EndLeaseAsync(await Cluster.LeaderKeyAsync()); // how long it runs is another test's subject
+            await Cluster.LoseHostAndLeaseAsync(b);
 
             a.Start();
             await Cluster.WaitForLeaderAsync(a, Patience);

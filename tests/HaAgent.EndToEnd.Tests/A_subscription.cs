@@ -51,7 +51,7 @@ public class A_subscription : ClusterTest
             "the subscriber reads from the new leader", Patience, () => second.QueryAsync($"SELECT active_pid FROM pg_replication_slots WHERE slot_name = '{Slot}'"));
         Assert.True(LinuxProcesses.Send(int.Parse(sender, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop));
         await writer.NextAcknowledgementAsync(Patience);
-        await second.LoseHostAsync();
+        await Cluster.LoseHostAndLeaseAsync(second);
         var third = await Cluster.WaitForLeaderAsync(Patience, otherThan: second);
         await writer.NextAcknowledgementAsync(Patience);
         second.Start();

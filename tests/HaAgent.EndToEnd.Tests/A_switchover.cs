@@ -9,6 +9,7 @@ namespace HaAgent.EndToEnd.Tests;
 public class A_switchover : ClusterTest
 {
     [Fact]
+    [Quick]
     public async Task To_a_named_candidate_loses_no_row_and_hardly_interrupts()
     {
         var old = await StartAsync(new ClusterOptions { TtlSeconds = 30, LoopWaitSeconds = 10, RetryTimeoutSeconds = 10 });
@@ -70,6 +71,7 @@ public class A_switchover : ClusterTest
     }
 
     [Fact]
+    [Quick]
     public async Task Moves_the_clients_of_HAProxy_and_cuts_their_old_sessions()
     {
         var old = await StartAsync(new ClusterOptions { HaProxy = true });

@@ -55,7 +55,7 @@ public class An_oddly_written_configuration : ClusterTest
 
         // A crash, so that the old primary must be brought back with the rewind user's password.
         var last = await Cluster.WaitForLeaderAsync(Soon);
-        await last.LoseHostAsync();
+        await Cluster.LoseHostAndLeaseAsync(last);
         await Cluster.WaitForLeaderAsync(Patience, otherThan: last);
         last.Start();
         await Cluster.WaitForReplicasAsync(2, Patience);

@@ -33,6 +33,7 @@ public class An_outage_of_etcd : ClusterTest
     }
 
     [Fact]
+    [Quick]
     public async Task That_outlasts_the_lease_ends_writing_in_time_and_its_return_begins_it_again()
     {
         var options = new ClusterOptions { EtcdMembers = 3 };

@@ -35,7 +35,7 @@ public class Replication_slots : ClusterTest
         await Eventually.HoldsAsync($"{old.Name} has slots that hold back no VACUUM", Patience, async () => await CountAsync(old, "xmin IS NULL") == 2);
 
         var gone = Cluster.Nodes.Single(node => node != old && node != leader);
-        await gone.LoseHostAsync();
+        await Cluster.LoseHostAndLeaseAsync(gone);
         foreach (var node in (AgentProcess[])[leader, old])
         {
             await Eventually.HoldsAsync($"{gone.Name} has no slot on {node.Name}", Patience, async () => await CountAsync(node, $"slot_name = '{gone.Name}'") == 0);

@@ -110,7 +110,7 @@ public class Standby_clusters : ClusterTest
         var lost = await StandbyLeaderAsync(west);
         var left = west.Nodes.Single(node => node != lost);
 
-        await lost.LoseHostAsync();
+        await west.LoseHostAndLeaseAsync(lost);
         await remote.QueryAsync("CREATE TABLE later AS SELECT 'kept' AS what");
         await TestCluster.WaitUntilCaughtUpAsync(remote, [left], Patience);
         await Eventually.HoldsAsync($"{left.Name} is the standby leader", Patience, async () => await left.Rest.CheckAsync("/standby-leader") == 200);

@@ -6,6 +6,7 @@ namespace HaAgent.EndToEnd.Tests;
 public class Starting_a_cluster : ClusterTest
 {
     [Fact]
+    [Quick]
     public async Task Three_agents_on_empty_directories_found_one_cluster()
     {
         var began = TimeProvider.System.GetTimestamp();
@@ -24,6 +25,7 @@ public class Starting_a_cluster : ClusterTest
     }
 
     [Fact]
+    [Quick]
     public async Task Paths_with_spaces_and_quotes_are_no_obstacle()
     {
         var leader = await StartAsync(new ClusterOptions { WithSpace = true });

@@ -9,6 +9,7 @@ namespace HaAgent.EndToEnd.Tests;
 public class Synchronous_replication : ClusterTest
 {
     [Fact]
+    [Quick]
     public async Task Lets_the_synchronous_standby_lead_next_even_if_another_one_is_ahead()
     {
         var old = await StartAsync(new ClusterOptions());
@@ -41,6 +42,7 @@ public class Synchronous_replication : ClusterTest
     }
 
     [Fact]
+    [Quick]
     public async Task By_quorum_lets_nobody_lead_who_may_lack_a_row()
     {
         var old = await StartAsync(new ClusterOptions { MoreDcs = new() { ["synchronous_mode"] = "quorum" } });

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
@@ -15,9 +16,11 @@ public class The_demo
     [Fact]
     public async Task Fails_over_unattended_beside_taken_ports_below_a_path_with_a_space_and_without_root()
     {
+        // The demo is another process, in which a missing server would be a failure instead of a skip.
+        _ = (InstalledPrograms.Etcd, InstalledPrograms.HaProxy, PostgresInstallation.BinDirectory);
         using var folder = TempFolder.Create("demo", withSpace: true);
         Assert.Contains(' ', folder.Path);
-        var program = CopyTo(folder, Path.Combine(AgentBinaries.RepositoryFolder!, "tests/HaAgent.Demo/bin/Release/net10.0", "HaAgent.Demo"));
+        var program = CopyTo(folder, AgentBinaries.Demo);
         var occupants = UsualPorts.Select(Occupy).ToList();
         CommandResult result;
         try

@@ -7,6 +7,7 @@ namespace HaAgent.EndToEnd.Tests;
 public class The_end_of_an_agent : ClusterTest
 {
     [Fact]
+    [Quick]
     public async Task In_order_on_the_leader_hands_over_every_row_at_once()
     {
         var options = new ClusterOptions();

@@ -11,6 +11,7 @@ public class The_lease_guard : ClusterTest
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     [Fact]
+    [Quick]
     public async Task Ends_the_primary_of_a_frozen_agent_before_its_lease_ends()
     {
         var old = await StartAsync(new ClusterOptions());
@@ -34,6 +35,7 @@ public class The_lease_guard : ClusterTest
     }
 
     [Fact]
+    [Quick]
     public async Task Ends_the_primary_of_a_dead_agent_and_itself()
     {
         var old = await StartAsync(new ClusterOptions());

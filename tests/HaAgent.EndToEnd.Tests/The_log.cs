@@ -8,6 +8,7 @@ namespace HaAgent.EndToEnd.Tests;
 public class The_log : ClusterTest
 {
     [Fact]
+    [Quick]
     public async Task Holds_up_and_ends_nothing_when_its_file_hangs_is_full_or_may_not_grow()
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1, LoopWaitSeconds = 1 });

@@ -16,6 +16,9 @@ public class The_published_files : ClusterTest
     /// <summary>Three times the goal: processor time, not time, but a busy machine's caches are cold.</summary>
     private static readonly TimeSpan MostPerCycle = TimeSpan.FromMilliseconds(50);
 
+    public The_published_files() =>
+        Assert.SkipUnless(AgentBinaries.AreNative, "This test needs the native programs. Run \"./build.sh e2e\".");
+
     [Fact]
     public async Task Run_where_no_SDK_is()
     {

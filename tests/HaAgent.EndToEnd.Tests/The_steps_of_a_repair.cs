@@ -92,8 +92,7 @@ public class The_steps_of_a_repair : ClusterTest
         var successor = Cluster.Nodes.Single(node => node != old);
         await successor.StopAsync(Patience);
         await old.QueryAsync("CREATE TABLE private AS SELECT 'only here' AS what");
-        await old.LoseHostAsync();
-        await Cluster.Store.EndLeaseAsync(await Cluster.LeaderKeyAsync()); // how long it runs is another test's subject
+        await Cluster.LoseHostAndLeaseAsync(old);
         successor.Start();
         await Eventually.HoldsAsync($"{successor.Name} has the leader key", Patience, async () => (await Cluster.ReadStoreAsync("leader"))?.Value == successor.Name);
         return successor;

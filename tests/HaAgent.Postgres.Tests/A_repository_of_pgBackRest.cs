@@ -13,7 +13,7 @@ public class A_repository_of_pgBackRest
     [Fact]
     public async Task Makes_a_replica_repairs_it_and_restores_the_cluster_to_a_point_in_time()
     {
-        Assert.SkipUnless(UnixFile.IsExecutable("/usr/bin/pgbackrest"), "pgbackrest is not installed");
+        _ = Testing.Processes.InstalledPrograms.PgBackRest; // the commands below find it in PATH
         await using var a = await TestServer.PrimaryAsync(change: Archiving);
         await ConfigureAsync(a);
         await RunAsync(a, "stanza-create");

@@ -1,4 +1,6 @@
-using HaAgent.Testing.Postgres;
+using System.Reflection;
+using System.Runtime.InteropServices;
+using HaAgent.Testing.Processes;
 
 [assembly: AssemblyFixture(typeof(HaAgent.Postgres.Tests.TemplateCluster))]
 
@@ -18,8 +20,15 @@ public sealed class TemplateCluster : IDisposable
         return made.Options.DataDirectory;
     });
 
-    /// <summary>Before the first test. Not earlier: the runner's own files are those of the user who started it.</summary>
-    public TemplateCluster() => Unprivileged.Become();
+    /// <summary>Runs before the first test, but after the test runner has opened its own files.</summary>
+    public TemplateCluster()
+    {
+        if (ServiceUser.IsRoot)
+        {
+            LoadAllLibraries();
+            ServiceUser.Become();
+        }
+    }
 
     public static Task<string> DirectoryAsync() => Made.Value;
 
@@ -28,6 +37,20 @@ public sealed class TemplateCluster : IDisposable
         if (Folder.IsValueCreated)
         {
             Directory.Delete(Folder.Value, recursive: true);
+        }
+    }
+
+    /// <summary>The runtime loads libraries on first use, but the service user may have no access to them.</summary>
+    private static void LoadAllLibraries()
+    {
+        foreach (var file in ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(':'))
+        {
+            Assembly.Load(Path.GetFileNameWithoutExtension(file));
+        }
+
+        foreach (var file in Directory.GetFiles(RuntimeEnvironment.GetRuntimeDirectory(), "libSystem.*.so"))
+        {
+            NativeLibrary.TryLoad(file, out _);
         }
     }
 }

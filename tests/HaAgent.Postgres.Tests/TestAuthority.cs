@@ -56,7 +56,9 @@ internal sealed class TestAuthority
         var directory = Directory.CreateDirectory(Path.Combine(_folder, name)).FullName;
         var file = Write(Path.Combine(name, "list"), PemEncoding.WriteString("X509 CRL", list));
         var hash = await new ProcessRunner(TestServer.Clock).RunAsync(
-            new Command("openssl", ["crl", "-hash", "-noout", "-in", file]), TestServer.Soon, TestServer.Stop);
+            new Command(Testing.Processes.InstalledPrograms.OpenSsl, ["crl", "-hash", "-noout", "-in", file]),
+            TestServer.Soon,
+            TestServer.Stop);
         Assert.True(hash.Succeeded, hash.Complaint);
         System.IO.File.Move(file, Path.Combine(directory, hash.Output.Trim() + ".r0"));
         return directory;

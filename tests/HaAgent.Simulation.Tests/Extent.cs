@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>How much is played: by <c>./build.sh check</c> a little, which the environment says, and otherwise all.</summary>
+/// <summary>How much is simulated. The defaults are those of the quick tier, and <c>build.sh</c> overrides them.</summary>
 internal static class Extent
 {
-    public static int Histories { get; } = Of("HAAGENT_SIM_HISTORIES", 1000);
+    public static int Histories { get; } = Of("HAAGENT_SIM_HISTORIES", 100);
 
-    /// <summary>Of each tale, and of the histories that are played twice, at most.</summary>
-    public static int Seeds { get; } = Of("HAAGENT_SIM_SEEDS", int.MaxValue);
+    /// <summary>The maximum number of seeds for each scenario, and of histories that are run twice.</summary>
+    public static int Seeds { get; } = Of("HAAGENT_SIM_SEEDS", 1);
 
     private static int Of(string variable, int otherwise) =>
         int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : otherwise;

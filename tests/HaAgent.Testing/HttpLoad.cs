@@ -15,7 +15,7 @@ public sealed record HttpLoad(string Rate, string Median, string Within, string 
     {
         var (clients, length) = (connections.ToString(CultureInfo.InvariantCulture), seconds.ToString(CultureInfo.InvariantCulture));
         var result = (await Command.RunAsync(
-            "wrk",
+            InstalledPrograms.Wrk,
             ["--threads", "1", "--connections", clients, "--duration", $"{length}s", "--latency", url],
             TimeSpan.FromSeconds(60)).ConfigureAwait(false)).OrThrow();
         var lines = result.Out.Split('\n').Select(line => line.Trim()).ToArray();

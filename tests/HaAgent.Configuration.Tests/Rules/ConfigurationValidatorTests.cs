@@ -6,12 +6,12 @@ using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Rules;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Settings;
+using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Configuration.Tests.Rules;
 
 public sealed class The_validator : IDisposable
 {
-    private const string Binaries = "/usr/lib/postgresql/15/bin";
     private readonly TemporaryFolder _folder = new();
     private readonly Socket _store = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly int _storePort;
@@ -30,6 +30,13 @@ public sealed class The_validator : IDisposable
         _store.Dispose();
         _folder.Dispose();
     }
+
+    private static string Binaries => PostgresInstallation.BinDirectory;
+
+    [Fact]
+    public async Task Names_the_directory_that_lacks_a_renamed_program() => Assert.Equal(
+        [$"postgresql.bin_name.pg_ctl other does not contain 'other' in '{Binaries}'"],
+        await ValidateAsync("postgresql: {bin_name: {pg_ctl: other}}"));
 
     [Fact]
     public async Task Says_nothing_about_a_valid_file() => Assert.Empty(await ValidateAsync(""));
@@ -73,7 +80,6 @@ public sealed class The_validator : IDisposable
     [InlineData("postgresql: {data_dir: /etc}", "postgresql.data_dir /etc didn't pass validation: doesn't look like a valid data directory")]
     [InlineData("postgresql: {bin_dir: /nowhere}", "postgresql.bin_dir /nowhere Directory '/nowhere' does not exist.")]
     [InlineData("postgresql: {bin_dir: /etc/passwd}", "postgresql.bin_dir /etc/passwd '/etc/passwd' is not a directory.")]
-    [InlineData("postgresql: {bin_name: {pg_ctl: other}}", "postgresql.bin_name.pg_ctl other does not contain 'other' in '" + Binaries + "'")]
     [InlineData("postgresql: {pg_ctl_timeout: -1}", "postgresql.pg_ctl_timeout -1 didn't pass validation: Wrong value")]
     [InlineData("postgresql: {use_pg_rewind: maybe}", "postgresql.use_pg_rewind maybe is not a boolean")]
     [InlineData("postgresql: {callbacks: on_start.sh}", "postgresql.callbacks on_start.sh is not a dictionary")]
@@ -148,13 +154,14 @@ public sealed class The_validator : IDisposable
         Assert.Empty(await ValidateAsync(""));
         Directory.CreateDirectory(Path.Combine(data, "global"));
         File.WriteAllText(Path.Combine(data, "global", "pg_control"), "");
-        File.WriteAllText(Path.Combine(data, "PG_VERSION"), "14\n");
+        File.WriteAllText(Path.Combine(data, "PG_VERSION"), "12\n");
         Assert.Equal(
             [$"postgresql.data_dir {data} didn't pass validation: data dir for the cluster is not empty, but doesn't contain \"pg_wal\" directory"],
             await ValidateAsync(""));
         Directory.CreateDirectory(Path.Combine(data, "pg_wal"));
         Assert.Equal(
-            [$"postgresql.data_dir {data} didn't pass validation: data_dir directory postgresql version (14) doesn't match with 'postgres --version' output (15)"],
+            [$"postgresql.data_dir {data} didn't pass validation: data_dir directory postgresql version (12) "
+                + $"doesn't match with 'postgres --version' output ({PostgresInstallation.Major})"],
             await ValidateAsync(""));
     }
 
@@ -173,7 +180,7 @@ public sealed class The_validator : IDisposable
             log: {dir: '{{_folder.Path}}'}
             restapi: {listen: '127.0.0.1:{{_restPort}}', connect_address: '192.0.2.1:8008'}
             etcd3: {hosts: ['127.0.0.1:{{_storePort}}']}
-            postgresql: {listen: '127.0.0.1:{{_postgresPort}}', connect_address: '192.0.2.1:5432', data_dir: '{{_folder.Path}}/data', bin_dir: {{Binaries}}}
+            postgresql: {listen: '127.0.0.1:{{_postgresPort}}', connect_address: '192.0.2.1:5432', data_dir: '{{_folder.Path}}/data', bin_dir: '{{Binaries}}'}
             """, "ports")!);
         MergePatch.Apply(root, Yaml11.Parse(change, "change") as JsonObject ?? []);
         var path = _folder.File("x.yml", Yaml11Writer.Block(root));

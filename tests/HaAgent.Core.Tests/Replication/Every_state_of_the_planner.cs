@@ -23,11 +23,14 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
 
     private readonly record struct Wish(MemberSet Active, int Wanted, bool EachConfirms, bool IsStrict);
 
-    /// <summary>Five nodes take most of the time, so <c>./build.sh check</c> leaves them to <c>./build.sh test</c>.</summary>
-    public static TheoryData<int> Sizes => Environment.GetEnvironmentVariable("HAAGENT_SMALL_MODELS") is null ? [2, 3, 4, 5] : [2, 3, 4];
+    [Fact]
+    [Slow]
+    public void Can_only_elect_who_has_every_commit_among_five_nodes() => Can_only_elect_who_has_every_commit(5);
 
     [Theory]
-    [MemberData(nameof(Sizes))]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
     public void Can_only_elect_who_has_every_commit(int nodes)
     {
         var others = nodes - 1;

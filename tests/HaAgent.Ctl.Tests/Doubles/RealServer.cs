@@ -6,17 +6,29 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Ctl.Tests.Doubles;
 
 /// <summary>A PostgreSQL server of its own for a class of tests; it wants the password of <c>postgres</c>.</summary>
-public sealed class RealServer : IAsyncLifetime
+public sealed class RealServer : SharedServer<ChildProcess>, IAsyncLifetime
 {
     public const string Password = "secret";
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(90);
 
     private readonly TempFolder _folder = TempFolder.Create("ctl");
-    private ChildProcess? _postgres;
 
     public int Port { get; } = Ports.Lease();
 
-    public async ValueTask InitializeAsync()
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        _folder.Dispose();
+        Ports.Release(Port);
+    }
+
+    public Task WaitUntilReadyAsync()
+    {
+        _ = Value; // throws if the server could not be started
+        return Eventually.HoldsAsync("PostgreSQL accepts connections", Soon, IsReadyAsync);
+    }
+
+    protected override async Task<ChildProcess> StartAsync()
     {
         var passwordFile = _folder.File("password");
         await File.WriteAllTextAsync(passwordFile, Password);
@@ -29,24 +41,12 @@ public sealed class RealServer : IAsyncLifetime
             Soon, unprivileged: true);
         initdb.OrThrow();
         var port = Port.ToString(CultureInfo.InvariantCulture);
-        _postgres = ChildProcess.Start(new(
+        return ChildProcess.Start(new(
             Program("postgres"),
             ["-D", _folder.File("data"), "-p", port, "-k", _folder.Path, "-c", "listen_addresses=127.0.0.1", "-c", "fsync=off", "-c", "shared_buffers=16MB"])
         {
             LogFile = _folder.File("log"),
         });
-        await Eventually.HoldsAsync("PostgreSQL takes connections", Soon, IsReadyAsync);
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        if (_postgres is not null)
-        {
-            await _postgres.DisposeAsync();
-        }
-
-        _folder.Dispose();
-        Ports.Release(Port);
     }
 
     private async Task<bool> IsReadyAsync() =>

@@ -5,30 +5,17 @@ namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
 /// <summary>Several clusters on one etcd, so that many rounds, most of which is waiting, fit into little time.</summary>
 /// <remarks>Their times differ: every one is a permitted combination.</remarks>
-public sealed class Fleet : IAsyncLifetime
+public sealed class Fleet : IAsyncDisposable
 {
     /// <summary>More than these at a time would make each other's starts slow.</summary>
     private const int StartedAtOnce = 4;
 
     private readonly List<TestCluster> _clusters = [];
     private EtcdServers? _store;
+    private Task? _start;
 
-    public async ValueTask InitializeAsync()
-    {
-        _store = await EtcdServers.StartAsync();
-        try
-        {
-            foreach (var some in Enumerable.Range(0, Counts.Wanted.Clusters).Chunk(StartedAtOnce))
-            {
-                await Task.WhenAll(some.Select(StartClusterAsync));
-            }
-        }
-        catch
-        {
-            await DisposeAsync(); // nobody else does after a failed start
-            throw;
-        }
-    }
+    /// <summary>The first test starts the clusters, so that a missing server skips the tests.</summary>
+    public Task EnsureStartedAsync() => _start ??= StartAsync();
 
     public async ValueTask DisposeAsync()
     {
@@ -77,6 +64,15 @@ public sealed class Fleet : IAsyncLifetime
     }
 
     internal void KeepLogs() => _clusters.ForEach(Measured.KeepLogs);
+
+    private async Task StartAsync()
+    {
+        _store = await EtcdServers.StartAsync();
+        foreach (var some in Enumerable.Range(0, Counts.Wanted.Clusters).Chunk(StartedAtOnce))
+        {
+            await Task.WhenAll(some.Select(StartClusterAsync));
+        }
+    }
 
     private async Task StartClusterAsync(int index)
     {

@@ -4,7 +4,7 @@ namespace HaAgent.EndToEnd.Tests.GuardFigures;
 [Collection(nameof(Undisturbed))]
 public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAsyncLifetime
 {
-    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
+    public ValueTask InitializeAsync() => new(fleet.EnsureStartedAsync());
 
     public ValueTask DisposeAsync()
     {

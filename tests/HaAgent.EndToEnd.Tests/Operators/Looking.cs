@@ -8,6 +8,7 @@ namespace HaAgent.EndToEnd.Tests.Operators;
 public class Looking(OperatedCluster operated) : OperatorTest(operated)
 {
     [Fact]
+    [Quick]
     public async Task Shows_the_cluster_as_it_is()
     {
         var wanted = Cluster.Nodes.Select(n => $"{n.Name} {(n == Leader ? "Leader running" : "Replica streaming")}").ToList();

@@ -1,24 +1,21 @@
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
 /// <summary>One cluster for all that operators do to a healthy one. Each test finds it healthy and leaves it so.</summary>
-public sealed class OperatedCluster : IAsyncLifetime
+public sealed class OperatedCluster : SharedServer<TestCluster>, IAsyncLifetime
 {
-    private TestCluster? _cluster;
-
-    public TestCluster Cluster => _cluster ?? throw new InvalidOperationException("The cluster was not started.");
-
-    public async ValueTask InitializeAsync() =>
-        _cluster = await TestCluster.StartAsync(new ClusterOptions { LoopWaitSeconds = 2 });
-
-    /// <summary>Whatever operators did, at no time did two servers accept writes.</summary>
-    public async ValueTask DisposeAsync()
+    /// <summary>Also checks that two servers never accepted writes at the same time during any of the tests.</summary>
+    public override async ValueTask DisposeAsync()
     {
-        var violations = _cluster is null ? [] : await _cluster.SecondWriterAsync();
-        await (_cluster?.DisposeAsync() ?? ValueTask.CompletedTask);
+        var violations = IsStarted ? await Value.SecondWriterAsync() : [];
+        await base.DisposeAsync();
         Assert.Empty(violations);
     }
+
+    protected override Task<TestCluster> StartAsync() =>
+        TestCluster.StartAsync(new ClusterOptions { LoopWaitSeconds = 2 });
 }
 
 [CollectionDefinition(nameof(OperatedCluster))]

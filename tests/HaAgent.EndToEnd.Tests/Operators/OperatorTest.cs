@@ -14,7 +14,7 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
 
     private readonly List<int> _held = [];
 
-    protected TestCluster Cluster => operated.Cluster;
+    protected TestCluster Cluster => operated.Value;
     protected string Scope => Cluster.Scope;
 
     /// <summary>Who leads when the test begins.</summary>

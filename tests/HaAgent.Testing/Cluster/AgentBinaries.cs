@@ -1,89 +1,139 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>The programs under test: the published files, or what the last build made.</summary>
+/// <summary>The paths of the programs under test.</summary>
 /// <remarks>
-/// <c>HAAGENT_BIN</c> names the agent's file and <c>HAAGENTCTL_BIN</c> the command's; otherwise they are looked for in the repository.
-/// A root-owned checkout may be closed to the user the agents run as: then they run from a copy.
+/// <c>HAAGENT_BIN</c> and <c>HAAGENTCTL_BIN</c> select the native programs. Without them, the tests use the output of
+/// the ordinary build in their own configuration (Debug or Release). If the <see cref="ServiceUser"/> cannot access a
+/// program or the .NET runtime, for example below <c>/root</c>, a temporary copy is used.
 /// </remarks>
 public static class AgentBinaries
 {
-    private static readonly Lazy<string> AgentFile =
-        new(() => ForServiceUser(Find("haagent", "HAAGENT_BIN", "src/HaAgent"), "haagent-bin"));
+    private static readonly Lazy<string> AgentFile = new(() =>
+        FromEnvironment("HAAGENT_BIN") is { } native ? ForServiceUser(native) : BuiltAgent);
 
-    private static readonly Lazy<string> BuiltAgentFile =
-        new(() => ForServiceUser(FindBuilt("src/HaAgent", "haagent"), "haagent-built"));
+    private static readonly Lazy<string> BuiltAgentFile = new(() =>
+    {
+        ShareRuntime();
+        ReduceStartupCost();
+        return ForServiceUser(FindBuilt("src/HaAgent", "haagent"));
+    });
 
-    private static readonly Lazy<string> StartupHookFile = new(() => ForServiceUser(
-        FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll"), "haagent-hook"));
+    private static readonly Lazy<string> StartupHookFile = new(() =>
+        ForServiceUser(FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll")));
 
-    private static readonly Lazy<string> CtlFile = new(() => Find("haagentctl", "HAAGENTCTL_BIN", "src/HaAgent.Ctl"));
+    private static readonly Lazy<TempFolder> Copies = new(() =>
+    {
+        var folder = TempFolder.Create("bin");
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => folder.Dispose();
+        return folder;
+    });
 
     public static string Agent => AgentFile.Value;
 
-    public static string Ctl => CtlFile.Value;
+    public static string Ctl => FromEnvironment("HAAGENTCTL_BIN") ?? FindBuilt("src/HaAgent.Ctl", "haagentctl");
 
-    /// <summary>The agent that the last build made, which needs the installed runtime and loads startup hooks.</summary>
+    /// <summary>Whether <see cref="Agent"/> is a native program, which needs no .NET runtime.</summary>
+    public static bool AreNative => !IsManaged(Agent);
+
+    /// <summary>The agent of the ordinary build. Unlike the native one, it loads startup hooks.</summary>
     public static string BuiltAgent => BuiltAgentFile.Value;
 
-    /// <summary>The assembly that <see cref="AgentHold"/> has loaded into the agent.</summary>
+    /// <summary>The assembly that <see cref="AgentHold"/> loads into the agent.</summary>
     public static string StartupHook => StartupHookFile.Value;
 
-    /// <summary>The folder with <c>HaAgent.sln</c> above the running program; null when it runs elsewhere.</summary>
+    /// <summary>The demo, from the ordinary build.</summary>
+    public static string Demo
+    {
+        get
+        {
+            _ = BuiltAgent; // makes the runtime accessible
+            return FindBuilt("tests/HaAgent.Demo", "HaAgent.Demo");
+        }
+    }
+
+    /// <summary>The directory with <c>HaAgent.sln</c> above the running program, or null.</summary>
     public static string? RepositoryFolder { get; } = FindRepository();
 
-    /// <summary>A published program is one file, or two: the agent has its guard beside it. A built one is its folder.</summary>
-    public static IEnumerable<string> FilesOfProgram(string file) =>
-        File.Exists(file + ".dll") ? Directory.EnumerateFiles(Path.GetDirectoryName(file)!)
-        : File.Exists(file + "-guard") ? [file, file + "-guard"]
-        : [file];
+    /// <summary>The files that a program needs: a managed one its directory, the native agent its guard.</summary>
+    public static IEnumerable<string> FilesOfProgram(string file) => IsManaged(file)
+        ? Directory.EnumerateFiles(Path.GetDirectoryName(file)!)
+        : new[] { file, file + "-guard" }.Where(File.Exists);
 
-    private static string Find(string name, string variable, string project)
+    private static bool IsManaged(string program) => File.Exists(program + ".dll");
+
+    private static string? FromEnvironment(string variable) => Environment.GetEnvironmentVariable(variable) switch
     {
-        if (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } named)
-        {
-            return File.Exists(named) ? named : throw new FileNotFoundException($"{variable} names {named}, which is not there.");
-        }
-
-        var repository = RepositoryFolder ?? throw new InvalidOperationException($"Set {variable} to the path of {name}.");
-        var published = Path.Combine(repository, "artifacts/publish", name);
-        return File.Exists(published) ? published : FindBuilt(project, name);
-    }
+        null or "" => null,
+        var path when File.Exists(path) => path,
+        var path => throw new FileNotFoundException($"{variable} is set to {path}, which does not exist."),
+    };
 
     private static string FindBuilt(string project, string name)
     {
-        var repository = RepositoryFolder ?? throw new InvalidOperationException("Not run from a checkout.");
-        var folder = Path.Combine(repository, project, "bin");
-        string[] places = [Path.Combine(folder, "Release/net10.0", name), Path.Combine(folder, "Debug/net10.0", name)];
-        return places.FirstOrDefault(File.Exists)
-            ?? throw new FileNotFoundException($"There is no {name} in {folder}: build it, or run ./build.sh publish.");
+        var repository = RepositoryFolder
+            ?? throw new InvalidOperationException("Outside of a checkout, set HAAGENT_BIN and HAAGENTCTL_BIN.");
+
+        // The running program is in PROJECT/bin/CONFIGURATION/FRAMEWORK too.
+        var framework = new DirectoryInfo(AppContext.BaseDirectory);
+        var file = Path.Join([repository, project, "bin", framework.Parent!.Name, framework.Name, name]);
+        return File.Exists(file) ? file : throw new FileNotFoundException($"{file} does not exist. Build {project}.");
     }
 
-    /// <summary>The file, or when that user may not use it a copy of it and of what belongs to it.</summary>
-    private static string ForServiceUser(string file, string copyName)
+    private static string ForServiceUser(string file)
     {
-        if (!ServiceUser.IsRoot || IsUsable(file))
+        if (IsAccessible(file))
         {
             return file;
         }
 
-        var copy = Path.Combine(TempFolder.Root, $"{copyName}-{Environment.ProcessId}");
-        Directory.CreateDirectory(copy);
+        var copy = Copies.Value.Subfolder(Path.GetRandomFileName());
         foreach (var source in FilesOfProgram(file))
         {
-            File.Copy(source, Path.Combine(copy, Path.GetFileName(source)), overwrite: true);
+            File.Copy(source, Path.Join(copy, Path.GetFileName(source)));
         }
 
-        File.SetUnixFileMode(copy, (UnixFileMode)0b111_101_101);
-        return Path.Combine(copy, Path.GetFileName(file));
+        return Path.Join(copy, Path.GetFileName(file));
     }
 
-    private static bool IsUsable(string file)
+    /// <summary>Points <c>DOTNET_ROOT</c> to a copy of the runtime if the service user cannot access it.</summary>
+    private static void ShareRuntime()
     {
-        var how = Path.GetExtension(file) == ".dll" ? "-r" : "-x";
-        using var test = System.Diagnostics.Process.Start(
-            ServiceUser.CommandPrefix[0], [.. ServiceUser.CommandPrefix.Skip(1), "test", how, file]);
+        // The runtime directory is ROOT/shared/Microsoft.NETCore.App/VERSION.
+        var root = Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory());
+        if (IsAccessible(root))
+        {
+            return;
+        }
+
+        var copy = Copies.Value.Subfolder("dotnet");
+        using var cp = Process.Start("cp", ["-a", Path.Join(root, "host"), Path.Join(root, "shared"), copy]);
+        cp.WaitForExit();
+        Environment.SetEnvironmentVariable("DOTNET_ROOT", copy);
+        Environment.SetEnvironmentVariable("DOTNET_ROOT_X64", copy);
+    }
+
+    /// <summary>Halves the CPU time that a managed agent spends on just-in-time compilation in a short test.</summary>
+    private static void ReduceStartupCost()
+    {
+        Environment.SetEnvironmentVariable("DOTNET_TieredCompilation", "1");
+        Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", "4000"); // hexadecimal
+        Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
+    }
+
+    private static bool IsAccessible(string path)
+    {
+        if (!ServiceUser.IsRoot)
+        {
+            return true;
+        }
+
+        var permission = Path.GetExtension(path) == ".dll" ? "-r" : "-x";
+        string[] command = [.. ServiceUser.CommandPrefix, "test", permission, path];
+        using var test = Process.Start(command[0], command[1..]);
         test.WaitForExit();
         return test.ExitCode == 0;
     }

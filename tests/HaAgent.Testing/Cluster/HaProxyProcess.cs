@@ -28,7 +28,7 @@ public sealed class HaProxyProcess : IAsyncDisposable
         var file = Path.Combine(folder, "haproxy.cfg");
         File.WriteAllText(file, Configuration(nodes, write, read, stats));
         ServiceUser.Own(file);
-        var process = ChildProcess.Start(new ChildProcessSpec("/usr/sbin/haproxy", ["-db", "-f", file])
+        var process = ChildProcess.Start(new ChildProcessSpec(InstalledPrograms.HaProxy, ["-db", "-f", file])
         {
             LogFile = Path.Combine(folder, "haproxy.log"),
             WorkingFolder = folder,

@@ -246,6 +246,20 @@ public sealed class TestCluster : IAsyncDisposable
             });
     }));
 
+    /// <summary>
+    /// Kills a host and revokes its lease at once. This saves waiting for the TTL in a test whose subject is not the
+    /// lease. Agents accept a TTL below 20 s only after 200 s, so a test cannot simply configure a short one.
+    /// </summary>
+    public async Task LoseHostAndLeaseAsync(AgentProcess node)
+    {
+        await node.LoseHostAsync().ConfigureAwait(false);
+
+        // The leader key, if the node holds it, is attached to the same lease as its member key.
+        var member = await ReadStoreAsync($"members/{node.Name}").ConfigureAwait(false)
+            ?? throw new InvalidOperationException($"{node.Name} has no member key.");
+        await Store.EndLeaseAsync(member).ConfigureAwait(false);
+    }
+
     /// <summary>The leader key, which somebody must hold.</summary>
     public async Task<StoredValue> LeaderKeyAsync() =>
         await ReadStoreAsync("leader").ConfigureAwait(false) ?? throw new InvalidOperationException("Nobody leads.");

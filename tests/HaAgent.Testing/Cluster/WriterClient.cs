@@ -160,6 +160,19 @@ public sealed class WriterClient : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Each attempt is a new login, which is expensive. The delay is therefore 1 % of the interruption so far, but at
+    /// least 5 ms and at most 100 ms.
+    /// </summary>
+    private TimeSpan RetryDelay()
+    {
+        lock (_gate)
+        {
+            var interruption = _rows.Count > 0 ? Clock.GetElapsedTime(_rows[^1].At) : TimeSpan.Zero;
+            return TimeSpan.FromMilliseconds(Math.Clamp(interruption.TotalMilliseconds / 100, 5, 100));
+        }
+    }
+
     private async Task NoteFailureAsync(Exception e)
     {
         lock (_gate)
@@ -173,7 +186,7 @@ public sealed class WriterClient : IAsyncDisposable
 
         try
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(5), Clock, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(RetryDelay(), Clock, _stop.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

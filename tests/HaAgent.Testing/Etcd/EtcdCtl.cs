@@ -11,7 +11,7 @@ public static class EtcdCtl
     public static async Task<string> RunAsync(string endpoints, params string[] arguments)
     {
         var result = await Command.RunAsync(
-            "etcdctl",
+            InstalledPrograms.EtcdCtl,
             ["--endpoints", endpoints, .. arguments],
             TimeSpan.FromSeconds(60),
             environment: new Dictionary<string, string?> { ["ETCDCTL_API"] = "3" }).ConfigureAwait(false);

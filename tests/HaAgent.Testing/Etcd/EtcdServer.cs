@@ -88,7 +88,8 @@ public sealed class EtcdServer : IAsyncDisposable
     public void Start()
     {
         IsFrozen = false;
-        _process = ChildProcess.Start(new ChildProcessSpec("etcd", _arguments) { LogFile = LogFile, WorkingFolder = _folder });
+        _process = ChildProcess.Start(
+            new ChildProcessSpec(InstalledPrograms.Etcd, _arguments) { LogFile = LogFile, WorkingFolder = _folder });
     }
 
     /// <summary>Until it says that the cluster has a leader and takes writes.</summary>

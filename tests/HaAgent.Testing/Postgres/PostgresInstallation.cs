@@ -1,21 +1,50 @@
+using System.Diagnostics;
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace HaAgent.Testing.Postgres;
 
-/// <summary>The PostgreSQL that is installed here.</summary>
-public static class PostgresInstallation
+/// <summary>The PostgreSQL that the tests, the demo and the benchmark use.</summary>
+/// <remarks>Each property throws <see cref="MissingPackageException"/> if no supported server is installed.</remarks>
+public static partial class PostgresInstallation
 {
-    /// <summary>Of the newest supported version found; <c>HAAGENT_TEST_PG_BIN</c> names another.</summary>
-    public static string BinDirectory { get; } =
+    private const string DebianRoot = "/usr/lib/postgresql";
+    private const int OldestSupported = 13;
+    private const int NewestSupported = 18;
+
+    private static readonly Lazy<int> MajorVersion = new(ReadMajorVersion);
+
+    static PostgresInstallation() => AppDomain.CurrentDomain.ProcessExit += (_, _) => LeakedSharedMemory.Remove();
+
+    /// <summary>The directory in <c>HAAGENT_TEST_PG_BIN</c>, or else that of the newest supported version.</summary>
+    public static string BinDirectory =>
         Environment.GetEnvironmentVariable("HAAGENT_TEST_PG_BIN")
-        ?? Enumerable.Range(13, 6).Reverse()
-            .Select(major => $"/usr/lib/postgresql/{major}/bin")
-            .FirstOrDefault(Directory.Exists)
-        ?? throw new InvalidOperationException("No PostgreSQL server from 13 to 18 in /usr/lib/postgresql: install one.");
+        ?? FindNewest(DebianRoot)
+        ?? throw new MissingPackageException(
+            $"A PostgreSQL server of version {OldestSupported} to {NewestSupported}", "postgresql");
 
-    /// <summary>It came with Debian's tools for clusters.</summary>
-    public static bool IsDebians => BinDirectory.StartsWith("/usr/lib/postgresql/", StringComparison.Ordinal);
+    /// <summary>Whether it comes from a Debian package, and therefore with <c>pg_createcluster</c>.</summary>
+    public static bool IsDebians => BinDirectory.StartsWith(DebianRoot + "/", StringComparison.Ordinal);
 
-    /// <summary>Its major version, by its folder.</summary>
-    public static int Major { get; } = int.Parse(Path.GetFileName(Path.GetDirectoryName(BinDirectory)!), CultureInfo.InvariantCulture);
+    public static int Major => MajorVersion.Value;
+
+    /// <summary>Returns <c>root/MAJOR/bin</c> for the newest supported version that has a server, or null.</summary>
+    /// <remarks>A client package creates the same directory, so the directory alone proves nothing.</remarks>
+    public static string? FindNewest(string root) => Enumerable
+        .Range(OldestSupported, NewestSupported - OldestSupported + 1)
+        .Select(major => Path.Join(root, $"{major}", "bin"))
+        .LastOrDefault(directory => File.Exists(Path.Join(directory, "postgres")));
+
+    private static int ReadMajorVersion()
+    {
+        var start = new ProcessStartInfo(Path.Join(BinDirectory, "postgres"), ["--version"])
+        {
+            RedirectStandardOutput = true,
+        };
+        using var postgres = Process.Start(start)!;
+        return int.Parse(FirstNumber().Match(postgres.StandardOutput.ReadToEnd()).Value, CultureInfo.InvariantCulture);
+    }
+
+    [GeneratedRegex(@"\d+")]
+    private static partial Regex FirstNumber();
 }

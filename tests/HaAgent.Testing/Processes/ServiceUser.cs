@@ -1,36 +1,40 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>The unprivileged user that PostgreSQL and the agents run as. PostgreSQL refuses to run as root.</summary>
-/// <remarks>When the tests run as root: the user <c>postgres</c>, which comes with the server's package. Otherwise the user we are.</remarks>
+/// <summary>The unprivileged user that runs the servers and the agents. PostgreSQL refuses to run as root.</summary>
+/// <remarks>
+/// Under root this is <c>postgres</c>, or <c>nobody</c> if no package has created that user. Otherwise it is the
+/// current user.
+/// </remarks>
 public static partial class ServiceUser
 {
-    private const string WhenRoot = "postgres";
+    private const int PrSetDumpable = 4;
 
-    private static readonly Lazy<(int Uid, int Gid)> Ids = new(ReadIds);
+    private static readonly Lazy<Account> AccountForRoot = new(() => ReadAccount("postgres") ?? ReadAccount("nobody")
+        ?? throw new InvalidOperationException("Neither the user postgres nor the user nobody exists."));
 
-    public static bool IsRoot { get; } = geteuid() == 0;
+    public static bool IsRoot => geteuid() == 0;
 
-    public static string Name => IsRoot ? WhenRoot : Environment.UserName;
+    public static string Name => IsRoot ? AccountForRoot.Value.Name : Environment.UserName;
 
-    /// <summary>What to put before a command so that it runs as this user; empty when it does anyway.</summary>
-    public static IReadOnlyList<string> CommandPrefix { get; } = IsRoot
-        ? ["setpriv", $"--reuid={WhenRoot}", $"--regid={WhenRoot}", "--init-groups", "--"]
+    /// <summary>The arguments to put before a command so that it runs as this user. Empty unless under root.</summary>
+    public static IReadOnlyList<string> CommandPrefix => IsRoot
+        ? ["setpriv", $"--reuid={Name}", $"--regid={AccountForRoot.Value.Gid}", "--init-groups", "--"]
         : [];
 
-    /// <summary>Gives a file or folder to this user.</summary>
+    /// <summary>Makes this user the owner of a file or directory.</summary>
     public static void Own(string path)
     {
-        if (IsRoot && chown(path, Ids.Value.Uid, Ids.Value.Gid) != 0)
+        if (IsRoot)
         {
-            throw new InvalidOperationException(
-                $"Cannot give {path} to {WhenRoot}: {Marshal.GetLastPInvokeErrorMessage()}");
+            Check(chown(path, AccountForRoot.Value.Uid, AccountForRoot.Value.Gid), $"chown {path}");
         }
     }
 
-    /// <summary>Creates a folder that belongs to this user.</summary>
+    /// <summary>Creates a directory that this user owns.</summary>
     public static string CreateFolder(string path, UnixFileMode mode)
     {
         Directory.CreateDirectory(path);
@@ -39,22 +43,62 @@ public static partial class ServiceUser
         return path;
     }
 
-    private static (int Uid, int Gid) ReadIds()
+    /// <summary>Under root, changes all threads of the current process to this user, permanently.</summary>
+    public static void Become()
     {
-        var entry = File.ReadLines("/etc/passwd")
-            .Select(line => line.Split(':'))
-            .FirstOrDefault(fields => fields[0] == WhenRoot)
-            ?? throw new InvalidOperationException($"There is no user {WhenRoot}: install postgresql-15, or do not run as root.");
-        return (int.Parse(entry[2], CultureInfo.InvariantCulture), int.Parse(entry[3], CultureInfo.InvariantCulture));
+        if (!IsRoot)
+        {
+            return;
+        }
+
+        var (name, uid, gid, home) = AccountForRoot.Value;
+        Check(initgroups(name, gid), "initgroups");
+        Check(setresgid(gid, gid, gid), "setresgid");
+        Check(setresuid(uid, uid, uid), "setresuid");
+
+        // A change of user makes root the owner of /proc/self, which the runtime and the tests read.
+        Check(prctl(PrSetDumpable, 1, 0, 0, 0), "prctl");
+        Environment.SetEnvironmentVariable("HOME", home);
+        Environment.SetEnvironmentVariable("USER", name);
+        Environment.SetEnvironmentVariable("LOGNAME", name);
+        Directory.SetCurrentDirectory("/");
+    }
+
+    private static Account? ReadAccount(string name) => File.ReadLines("/etc/passwd")
+        .Select(line => line.Split(':'))
+        .Where(fields => fields[0] == name)
+        .Select(fields => new Account(name, ParseId(fields[2]), ParseId(fields[3]), Home: fields[5]))
+        .FirstOrDefault();
+
+    private static uint ParseId(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
+
+    private static void Check(int result, string call)
+    {
+        if (result != 0)
+        {
+            throw new Win32Exception($"{call}: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
     }
 
 #pragma warning disable IDE1006 // named as in libc
     [LibraryImport("libc")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int geteuid();
+    private static partial uint geteuid();
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int chown(string path, int owner, int group);
+    private static partial int chown(string path, uint owner, uint group);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int initgroups(string user, uint group);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int setresgid(uint real, uint effective, uint saved);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int setresuid(uint real, uint effective, uint saved);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int prctl(int option, nuint first, nuint second, nuint third, nuint fourth);
 #pragma warning restore IDE1006
+
+    private sealed record Account(string Name, uint Uid, uint Gid, string Home);
 }

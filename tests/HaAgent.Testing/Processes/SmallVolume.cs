@@ -78,5 +78,6 @@ public sealed class SmallVolume : IDisposable
     }
 
     private static Task<CommandResult> MountOnAsync(string folder, int mebibytes) =>
-        Command.RunAsync("mount", ["-t", "tmpfs", "-o", $"size={mebibytes}m", "haagent-test", folder], Soon);
+        Command.RunAsync(
+            InstalledPrograms.Mount, ["-t", "tmpfs", "-o", $"size={mebibytes}m", "haagent-test", folder], Soon);
 }

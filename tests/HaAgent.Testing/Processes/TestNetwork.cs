@@ -77,7 +77,8 @@ public sealed class TestNetwork : IAsyncDisposable
         for (var number = 0; ; number++)
         {
             var network = new TestNetwork(number);
-            var made = await Command.RunAsync("ip", ["link", "add", network.Bridge, "type", "bridge"], Soon).ConfigureAwait(false);
+            var made = await Command.RunAsync(
+                InstalledPrograms.Ip, ["link", "add", network.Bridge, "type", "bridge"], Soon).ConfigureAwait(false);
             if (made.ExitCode == 0)
             {
                 await IpAsync("address", "add", network.Address(1) + "/24", "dev", network.Bridge).ConfigureAwait(false);
@@ -111,7 +112,8 @@ public sealed class TestNetwork : IAsyncDisposable
         }
     }
 
-    private static async Task IpAsync(params string[] words) => (await Command.RunAsync("ip", words, Soon).ConfigureAwait(false)).OrThrow();
+    private static async Task IpAsync(params string[] words) =>
+        (await Command.RunAsync(InstalledPrograms.Ip, words, Soon).ConfigureAwait(false)).OrThrow();
 
     private async Task AddAsync(string name)
     {

@@ -53,7 +53,10 @@ public sealed class Under_TLS : IDisposable
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), Options(ClientVerification.None));
         var client = await Command.RunAsync(
-            "openssl", ["s_client", "-quiet", "-connect", $"127.0.0.1:{api.Port}"], TimeSpan.FromSeconds(30), "OPTIONS /primary HTTP/1.0\r\n\r\n");
+            InstalledPrograms.OpenSsl,
+            ["s_client", "-quiet", "-connect", $"127.0.0.1:{api.Port}"],
+            TimeSpan.FromSeconds(30),
+            "OPTIONS /primary HTTP/1.0\r\n\r\n");
         Assert.Equal("HTTP/1.0 200 OK\r\n\r\n", client.Out);
         Assert.DoesNotContain("unexpected eof", client.Err, StringComparison.Ordinal);
     }

@@ -73,7 +73,7 @@ public class The_unit
         }
 
         var verified = await Command.RunAsync(
-            "systemd-analyze", ["verify", "--root=" + root.Path, "--man=no", "haagent.service"], Soon,
+            InstalledPrograms.SystemdAnalyze, ["verify", "--root=" + root.Path, "--man=no", "haagent.service"], Soon,
             environment: new Dictionary<string, string?> { ["LC_ALL"] = "C", ["SYSTEMD_LOG_LEVEL"] = "warning" });
         var said = verified.Err.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         return [.. said.Select(line => line.StartsWith(root.Path, StringComparison.Ordinal) ? line.Split(": ", 2)[1] : line)];
@@ -82,7 +82,8 @@ public class The_unit
     private static async Task<bool> KnowsNotifyReloadAsync()
     {
         // systemd 252 (252.38-1~deb12u1)
-        var words = (await Command.RunAsync("systemd-analyze", ["--version"], Soon)).OrThrow().Out.Split(' ');
+        var version = await Command.RunAsync(InstalledPrograms.SystemdAnalyze, ["--version"], Soon);
+        var words = version.OrThrow().Out.Split(' ');
         return int.Parse(words[1].Split('.', '~', '-')[0], CultureInfo.InvariantCulture) >= 253;
     }
 

@@ -1,0 +1,36 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Testing.Postgres;
+
+/// <summary>The System V shared memory segments of PostgreSQL servers that were killed.</summary>
+/// <remarks>
+/// A killed server leaves its segment for the next start in the same data directory to remove. Tests delete their data
+/// directories, so the segments would accumulate until no server can start on the machine.
+/// </remarks>
+internal static partial class LeakedSharedMemory
+{
+    private const string Segments = "/proc/sysvipc/shm";
+    private const int IpcRmid = 0;
+
+    /// <summary>PostgreSQL keeps only a header of this size in System V shared memory.</summary>
+    private const string HeaderBytes = "56";
+
+    /// <summary>Removes each such segment that no process has attached and whose creator has exited.</summary>
+    public static void Remove()
+    {
+        foreach (var line in File.Exists(Segments) ? File.ReadAllLines(Segments) : [])
+        {
+            // The columns are key, shmid, perms, size, cpid, lpid and nattch.
+            var columns = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            if (columns is [_, var id, _, HeaderBytes, var pid, _, "0", ..] && !Directory.Exists($"/proc/{pid}"))
+            {
+                // The call fails harmlessly for a segment of another user.
+                _ = ControlSegment(int.Parse(id, CultureInfo.InvariantCulture), IpcRmid, buffer: 0);
+            }
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "shmctl")]
+    private static partial int ControlSegment(int id, int command, nint buffer);
+}

@@ -1,0 +1,34 @@
+namespace HaAgent.Testing.Processes;
+
+/// <summary>The absolute paths of the third-party programs that tests run.</summary>
+/// <remarks>Each property throws <see cref="MissingPackageException"/> if its program is not installed.</remarks>
+public static class InstalledPrograms
+{
+    public static string Dnsmasq => Find("dnsmasq", package: "dnsmasq-base");
+
+    public static string Etcd => Find("etcd", package: "etcd-server");
+
+    public static string EtcdCtl => Find("etcdctl", package: "etcd-client");
+
+    public static string HaProxy => Find("haproxy", package: "haproxy");
+
+    public static string Ip => Find("ip", package: "iproute2");
+
+    public static string Mount => Find("mount", package: "mount");
+
+    public static string OpenSsl => Find("openssl", package: "openssl");
+
+    public static string PgBackRest => Find("pgbackrest", package: "pgbackrest");
+
+    public static string SystemdAnalyze => Find("systemd-analyze", package: "systemd");
+
+    public static string Wrk => Find("wrk", package: "wrk");
+
+    // Debian omits the sbin directories from the PATH of an ordinary user.
+    private static string Find(string program, string package) =>
+        $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin"
+            .Split(':', StringSplitOptions.RemoveEmptyEntries)
+            .Select(directory => Path.GetFullPath(Path.Join(directory, program)))
+            .FirstOrDefault(File.Exists)
+        ?? throw new MissingPackageException(program, package);
+}
