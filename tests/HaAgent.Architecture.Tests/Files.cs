@@ -8,6 +8,7 @@ public partial class Files
     [Theory]
     [InlineData("src")]
     [InlineData("tests")]
+    [InlineData("eng")]
     public void Are_one_thought_each(string folder)
     {
         var tooLong = Repository.Sources(folder)

@@ -1,0 +1,31 @@
+using HaAgent.Build.Processes;
+
+namespace HaAgent.Build.Compilation;
+
+/// <summary>Formats the C# sources, and checks them and the shell scripts.</summary>
+internal static class Lint
+{
+    private static readonly string[] Format = ["format", "whitespace", ".", "--folder", "--exclude", "artifacts"];
+    private static readonly string[] ShellScripts = ["build.sh", ".ci/run", "tests/HaAgent.Bench/patroni.sh"];
+
+    public static async Task FormatAsync(CancellationToken cancellation)
+    {
+        await using var dotnet = new DotNet();
+        await dotnet.RunAsync(Format, cancellation);
+    }
+
+    /// <exception cref="BuildException">A file is not formatted, or ShellCheck reported a problem.</exception>
+    public static async Task CheckAsync(CancellationToken cancellation)
+    {
+        await using var scope = new ProcessScope();
+        await scope.RunQuietlyAsync(new Invocation("shellcheck", ShellScripts), cancellation);
+        try
+        {
+            await scope.RunQuietlyAsync(new Invocation("dotnet", [.. Format, "--verify-no-changes"]), cancellation);
+        }
+        catch (BuildException e)
+        {
+            throw new BuildException($"Some files are not formatted. Run \"./build.sh format\".\n{e.Message}");
+        }
+    }
+}

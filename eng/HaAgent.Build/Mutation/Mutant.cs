@@ -1,0 +1,57 @@
+using System.Globalization;
+
+namespace HaAgent.Build.Mutation;
+
+/// <summary>A deliberate fault in the product that the simulator must detect. See <c>eng/mutants.txt</c>.</summary>
+/// <param name="Invariants">The comma-separated invariants whose violation counts as detection.</param>
+/// <param name="Seed">A seed that has detected the fault before. Null if none is recorded.</param>
+internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string Invariants, int? Seed)
+{
+    public static string ListFile => Path.Join(Paths.Root, "eng/mutants.txt");
+
+    public static IReadOnlyList<Mutant> ReadAll() =>
+    [
+        .. File.ReadAllText(ListFile).Split("\n\n").Select(ParseFields).Where(fields => fields.Count > 0).Select(Create),
+    ];
+
+    private static Dictionary<string, string> ParseFields(string entry) => entry
+        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        .Where(line => !line.StartsWith('#'))
+        .Select(line => line.Split(':', 2, StringSplitOptions.TrimEntries))
+        .ToDictionary(pair => pair[0], pair => pair[^1]);
+
+    private static Mutant Create(Dictionary<string, string> fields)
+    {
+        string[] prefixes = fields.ContainsKey("also-file") ? ["", "also-"] : [""];
+        return new Mutant(
+            Field("name"),
+            [.. prefixes.Select(p => new LineEdit(Field(p + "file"), Field(p + "line"), Field(p + "becomes")))],
+            Field("laws"),
+            fields.TryGetValue("seed", out var seed) ? int.Parse(seed, CultureInfo.InvariantCulture) : null);
+
+        string Field(string key) => fields.GetValueOrDefault(key)
+            ?? throw new BuildException($"An entry of eng/mutants.txt has no \"{key}\": {fields.Values.First()}");
+    }
+}
+
+/// <summary>The replacement of one source line.</summary>
+/// <param name="File">A path relative to the root of the repository.</param>
+/// <param name="Line">The line without its indentation.</param>
+internal sealed record LineEdit(string File, string Line, string Replacement)
+{
+    /// <exception cref="BuildException">The source does not contain the line exactly once.</exception>
+    public string ApplyTo(string source)
+    {
+        var lines = source.Split('\n');
+        var count = lines.Count(Matches);
+        if (count != 1)
+        {
+            throw new BuildException($"{File} must contain this line once, but contains it {count} times: {Line}");
+        }
+
+        lines[Array.FindIndex(lines, Matches)] = Replacement;
+        return string.Join('\n', lines);
+    }
+
+    private bool Matches(string line) => line.Trim() == Line;
+}

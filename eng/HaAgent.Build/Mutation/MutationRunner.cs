@@ -1,0 +1,133 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.RegularExpressions;
+using HaAgent.Build.Compilation;
+using HaAgent.Build.Processes;
+using HaAgent.Build.Testing;
+
+namespace HaAgent.Build.Mutation;
+
+/// <summary>Builds each mutant in a copy of the sources, and checks that one of the seeds 1 to 1,000 detects it.</summary>
+internal sealed partial class MutationRunner(bool idlePriority, CancellationToken cancellation)
+{
+    private const int Histories = 1000;
+    private const string Simulator = "HaAgent.Simulation";
+
+    private static readonly string Tree = Path.Join(Paths.Artifacts, "mutants");
+
+    /// <param name="names">The mutants to test. Empty selects all.</param>
+    /// <exception cref="BuildException">A name is unknown, or a mutant does not compile.</exception>
+    public async Task RunAsync(IReadOnlyList<string> names, TestSummary summary)
+    {
+        var stopwatch = Stopwatch.StartNew();
+        var mutants = Select(names);
+        CopySources();
+        await using var dotnet = new DotNet(idlePriority);
+        var outcomes = new List<TestOutcome>();
+        foreach (var mutant in mutants)
+        {
+            outcomes.Add(await TestAsync(mutant, dotnet, restore: outcomes.Count == 0));
+        }
+
+        summary.Add("mutants", outcomes, stopwatch.Elapsed);
+    }
+
+    private static List<Mutant> Select(IReadOnlyList<string> names)
+    {
+        var all = Mutant.ReadAll();
+        if (names.Except(all.Select(mutant => mutant.Name)).FirstOrDefault() is { } unknown)
+        {
+            throw new BuildException($"eng/mutants.txt has no mutant named \"{unknown}\".");
+        }
+
+        return [.. all.Where(mutant => names.Count == 0 || names.Contains(mutant.Name))];
+    }
+
+    private static void CopySources()
+    {
+        Paths.DeleteDirectory(Tree);
+        var files = Paths.SourceFiles("src", "eng", $"tests/{Simulator}")
+            .Concat(Paths.BuildSettings)
+            .Append(Path.Join(Paths.Root, "tests/Directory.Build.props"));
+        foreach (var file in files)
+        {
+            var copy = Path.Join(Tree, Paths.Relative(file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+    }
+
+    private async Task<TestOutcome> TestAsync(Mutant mutant, DotNet dotnet, bool restore)
+    {
+        var stopwatch = Stopwatch.StartNew();
+        await BuildAsync(mutant, dotnet, restore);
+        var name = $"mutant {mutant.Name}";
+
+        // The recorded seed usually still detects the mutant, which avoids a search of up to 1,000 histories.
+        if (mutant.Seed is >= 1 and <= Histories and { } recorded && await FindSeedAsync(mutant, recorded, 1) is not null)
+        {
+            return new TestOutcome(name, Verdict.Passed, stopwatch.Elapsed);
+        }
+
+        if (await FindSeedAsync(mutant, first: 1, Histories) is not { } seed)
+        {
+            var details = $"None of {Histories} histories violated one of these invariants: {mutant.Invariants}.";
+            return new TestOutcome(name, Verdict.Failed, stopwatch.Elapsed, details);
+        }
+
+        Console.WriteLine($"  To skip the search next time, set \"seed: {seed}\" for {mutant.Name} in eng/mutants.txt.");
+        return new TestOutcome(name, Verdict.Passed, stopwatch.Elapsed);
+    }
+
+    private async Task BuildAsync(Mutant mutant, DotNet dotnet, bool restore)
+    {
+        foreach (var edit in mutant.Edits)
+        {
+            var file = Path.Join(Tree, edit.File);
+            File.WriteAllText(file, edit.ApplyTo(File.ReadAllText(file)));
+        }
+
+        // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
+        string[] arguments =
+        [
+            "build", Path.Join(Tree, "tests", Simulator), .. restore ? [] : new[] { "--no-restore" },
+            "-p:RunAnalyzers=false", "-p:WarningLevel=0",
+        ];
+        await dotnet.CompileAsync(arguments, cancellation);
+
+        // Write the files instead of copying them: the next build needs a newer modification time.
+        foreach (var edit in mutant.Edits)
+        {
+            File.WriteAllText(Path.Join(Tree, edit.File), File.ReadAllText(Path.Join(Paths.Root, edit.File)));
+        }
+    }
+
+    /// <returns>A seed whose history violates one of the invariants of the mutant, or null.</returns>
+    /// <exception cref="BuildException">The simulator failed without reporting a violation.</exception>
+    private async Task<int?> FindSeedAsync(Mutant mutant, int first, int count)
+    {
+        var log = Path.Join(Tree, $"{mutant.Name}.log");
+        string[] arguments =
+            [$"{count}", "--from", $"{first}", "--first", "--no-coverage", "--laws", mutant.Invariants];
+        await using var scope = new ProcessScope();
+        var exitCode = await scope.RunAsync(
+            new Invocation(Paths.ProgramOf(Simulator, Tree), arguments)
+            {
+                LogFile = log,
+                IdlePriority = idlePriority,
+                Timeout = TimeSpan.FromMinutes(60),
+            },
+            cancellation);
+        if (exitCode == 0)
+        {
+            return null;
+        }
+
+        return FailedSeed().Match(await File.ReadAllTextAsync(log, cancellation)) is { Success: true } match
+            ? int.Parse(match.Groups["seed"].Value, CultureInfo.InvariantCulture)
+            : throw new BuildException($"The simulator exited with code {exitCode}. See {Paths.Relative(log)}.");
+    }
+
+    [GeneratedRegex(@"^seed (?<seed>\d+), ", RegexOptions.Multiline)]
+    private static partial Regex FailedSeed();
+}

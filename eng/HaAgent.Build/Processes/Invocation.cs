@@ -1,0 +1,20 @@
+using System.Collections.Immutable;
+
+namespace HaAgent.Build.Processes;
+
+/// <summary>A program to run in a <see cref="ProcessScope"/>. No shell interprets the arguments.</summary>
+internal sealed record Invocation(string Program, IReadOnlyList<string> Arguments)
+{
+    /// <summary>Variables that are added to the inherited environment.</summary>
+    public ImmutableDictionary<string, string> Environment { get; init; } = [];
+
+    public string WorkingDirectory { get; init; } = Paths.Root;
+
+    /// <summary>The file that receives standard output and standard error. Null selects the console.</summary>
+    public string? LogFile { get; init; }
+
+    /// <summary>Whether the program gets only the CPU time that other processes leave unused.</summary>
+    public bool IdlePriority { get; init; }
+
+    public TimeSpan Timeout { get; init; } = System.Threading.Timeout.InfiniteTimeSpan;
+}

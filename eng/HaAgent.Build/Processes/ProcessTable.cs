@@ -1,0 +1,43 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Build.Processes;
+
+/// <summary>Reads <c>/proc</c> and sends signals. A process that has exited or is inaccessible reads as empty.</summary>
+internal static class ProcessTable
+{
+    private const int SigKill = 9;
+    private const int SigTerm = 15;
+
+    public static IEnumerable<int> Ids() => Directory.EnumerateDirectories("/proc")
+        .Select(path => Path.GetFileName(path))
+        .Where(name => name.All(char.IsAsciiDigit))
+        .Select(name => int.Parse(name, CultureInfo.InvariantCulture));
+
+    /// <summary>The initial environment, as <c>NAME=value</c> strings.</summary>
+    public static string[] Environment(int id) => Read(() => File.ReadAllText($"/proc/{id}/environ")).Split('\0');
+
+    public static string WorkingDirectory(int id) => Read(() => new FileInfo($"/proc/{id}/cwd").LinkTarget);
+
+    public static string Describe(int id) =>
+        $"{id} {Read(() => File.ReadAllText($"/proc/{id}/cmdline")).Replace('\0', ' ').Trim()}";
+
+    public static void Terminate(int id) => _ = SendSignal(id, SigTerm);
+
+    public static void Kill(int id) => _ = SendSignal(id, SigKill);
+
+    private static string Read(Func<string?> read)
+    {
+        try
+        {
+            return read() ?? "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+
+    [DllImport("libc", EntryPoint = "kill")]
+    private static extern int SendSignal(int id, int signal);
+}

@@ -1,0 +1,38 @@
+using System.CommandLine;
+using System.Runtime.InteropServices;
+using HaAgent.Build;
+
+// build.sh finds the SDK, installs the Debian packages that a verb needs, and then runs this program.
+using var interruption = new CancellationTokenSource();
+var interruptedExitCode = 0;
+using var onInterrupt = CancelOn(PosixSignal.SIGINT, exitCode: 130);
+using var onTerminate = CancelOn(PosixSignal.SIGTERM, exitCode: 143);
+using var onHangup = CancelOn(PosixSignal.SIGHUP, exitCode: 129);
+try
+{
+    var configuration = new InvocationConfiguration
+    {
+        EnableDefaultExceptionHandler = false,
+        ProcessTerminationTimeout = null,
+    };
+    return await CommandLine.Create(interruption.Token)
+        .Parse(args is [] or ["help"] ? ["--help"] : args)
+        .InvokeAsync(configuration);
+}
+catch (Exception) when (interruption.IsCancellationRequested)
+{
+    return interruptedExitCode;
+}
+catch (BuildException e)
+{
+    Console.Error.WriteLine($"build.sh: {e.Message}");
+    return 1;
+}
+
+// The process keeps running after a signal until every step has stopped its servers.
+PosixSignalRegistration CancelOn(PosixSignal signal, int exitCode) => PosixSignalRegistration.Create(signal, context =>
+{
+    context.Cancel = true;
+    interruptedExitCode = exitCode;
+    interruption.Cancel();
+});

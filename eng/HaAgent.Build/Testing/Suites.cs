@@ -1,0 +1,67 @@
+using HaAgent.Build.Compilation;
+
+namespace HaAgent.Build.Testing;
+
+/// <summary>The test suites. Each runs all of its tests unless it is passed through <see cref="QuickTier"/>.</summary>
+/// <remarks>The <c>xunit.runner.json</c> of each project sets how many of its tests run in parallel.</remarks>
+internal static class Suites
+{
+    public static TestSuite Core { get; } = new("HaAgent.Core.Tests");
+
+    public static TestSuite Ctl { get; } = new("HaAgent.Ctl.Tests");
+
+    public static IReadOnlyList<TestSuite> UnitTests { get; } =
+    [
+        Core,
+        Ctl,
+        new("HaAgent.Architecture.Tests"),
+        new("HaAgent.Configuration.Tests"),
+        new("HaAgent.Guard.Tests"),
+        new("HaAgent.Tests"),
+    ];
+
+    public static TestSuite Dcs { get; } = new("HaAgent.Dcs.Tests") { InMemory = true };
+
+    public static TestSuite Postgres { get; } = new("HaAgent.Postgres.Tests") { InMemory = true };
+
+    public static IReadOnlyList<TestSuite> IntegrationTests { get; } = [Dcs, Postgres];
+
+    /// <summary>Runs the programs of the ordinary build, which saves the minutes of the native compilation.</summary>
+    public static TestSuite EndToEnd { get; } = new("HaAgent.EndToEnd.Tests") { InMemory = true };
+
+    /// <summary>Runs the programs as they are deployed: compiled to native code, with their data on a disk.</summary>
+    public static TestSuite NativeEndToEnd { get; } =
+        new(EndToEnd.Project) { Environment = NativePrograms.Environment, Timeout = TimeSpan.FromHours(1) };
+
+    /// <summary>The tests of the DCS contract, TLS, authentication and leases: they depend on the etcd version.</summary>
+    public static TestSuite EtcdCompatibility { get; } = Dcs.WithArguments(
+        "-method", "*.Tests.Etcd.*",
+        "-method", "*.The_connection_to_etcd.*",
+        "-method", "*.Let_a_renewal_succeed_within_the_lease_*");
+
+    /// <summary>The end-to-end tests that depend on the PostgreSQL version.</summary>
+    public static TestSuite PostgresCompatibility { get; } = NativeEndToEnd.WithArguments(
+        "-class", "*.A_diverged_primary",
+        "-class", "*.A_subscription",
+        "-class", "*.Replication_slots",
+        "-class", "*.Standby_clusters",
+        "-class", "*.Starting_a_cluster");
+
+    /// <summary>100 random histories, and each scripted scenario with one seed.</summary>
+    public static TestSuite Simulation { get; } = new TestSuite("HaAgent.Simulation.Tests")
+    {
+        Timeout = TimeSpan.FromHours(1),
+    }.WithVariable("DOTNET_GCgen0size", "4000000"); // 64 MB: the simulator allocates at a high rate
+
+    public static TestSuite ShortSimulation { get; } = Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "3");
+
+    public static TestSuite FullSimulation { get; } = Simulation
+        .WithVariable("HAAGENT_SIM_HISTORIES", "1000")
+        .WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
+
+    /// <summary>Selects the quick tier: end-to-end tests marked [Quick], and other tests not marked [Slow].</summary>
+    public static IEnumerable<TestSuite> QuickTier(params IEnumerable<TestSuite> suites) => suites.Select(suite =>
+        suite.Project == EndToEnd.Project
+            ? suite.WithArguments("-trait", "Tier=Quick")
+            : suite.WithArguments("-trait-", "Tier=Slow"));
+}

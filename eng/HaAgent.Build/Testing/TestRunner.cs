@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Xml;
+using HaAgent.Build.Processes;
+
+namespace HaAgent.Build.Testing;
+
+/// <summary>Runs suites and adds their outcomes to a summary. A failed test does not cause an exception.</summary>
+internal sealed class TestRunner(TestSummary summary, CancellationToken cancellation)
+{
+    // By default the runtime postpones optimization for as long as new methods are being compiled, which in a test run
+    // is always. With these settings it optimizes a method as soon as that has been called 0x400 times.
+    private static readonly ImmutableDictionary<string, string> RuntimeSettings =
+        [new("DOTNET_TC_CallCountingDelayMs", "0"), new("DOTNET_TC_CallCountThreshold", "400")];
+
+    /// <summary>Runs the suites in parallel.</summary>
+    /// <exception cref="BuildException">The filters of the suites match no test.</exception>
+    public async Task RunAsync(params IEnumerable<TestSuite> suites)
+    {
+        var counts = await Task.WhenAll(suites.Select(RunSuiteAsync));
+        if (counts.Sum() == 0)
+        {
+            throw new BuildException("No test matches the filter.");
+        }
+    }
+
+    /// <returns>The number of outcomes.</returns>
+    private async Task<int> RunSuiteAsync(TestSuite suite)
+    {
+        var stopwatch = Stopwatch.StartNew();
+        var results = Path.Join(Paths.TestResults, suite.Name);
+        Paths.DeleteDirectory(results);
+        Directory.CreateDirectory(results);
+
+        // The report is written to the scope first, because a suite that starts as root may drop its privileges.
+        await using var scope = new ProcessScope(suite.InMemory);
+        var report = Path.Join(scope.Directory, "results.xml");
+        var invocation = CreateInvocation(suite, report, results);
+        var exitCode = await scope.RunAsync(invocation, cancellation);
+
+        var outcomes = ReadReport(report, results);
+        if (exitCode != 0 && outcomes.All(outcome => outcome.Verdict != Verdict.Failed))
+        {
+            outcomes.Add(TestOutcome.Failure(suite.Name, DescribeAbort(invocation, exitCode)));
+        }
+
+        if (await scope.FindLeftoversAsync() is { Count: > 0 } leftovers)
+        {
+            outcomes.Add(TestOutcome.Failure($"{suite.Name} left processes running", string.Join('\n', leftovers)));
+        }
+
+        summary.Add(suite.Name, outcomes, stopwatch.Elapsed);
+        PrintMeasurements(results);
+        if (outcomes.Any(outcome => outcome.Verdict == Verdict.Failed))
+        {
+            Console.WriteLine($"  The full output and the server logs are in {Paths.Relative(results)}.");
+        }
+
+        return outcomes.Count;
+    }
+
+    private static Invocation CreateInvocation(TestSuite suite, string report, string results) =>
+        new(Paths.ProgramOf(suite.Project), ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
+        {
+            Environment = RuntimeSettings.SetItems(suite.Environment).Add("HAAGENT_TEST_LOGS", results),
+            LogFile = Path.Join(results, "output.log"),
+            IdlePriority = suite.IdlePriority,
+            Timeout = suite.Timeout,
+        };
+
+    private static List<TestOutcome> ReadReport(string report, string results)
+    {
+        try
+        {
+            File.Copy(report, Path.Join(results, "results.xml"));
+            return [.. XunitReport.Parse(File.ReadAllText(report))];
+        }
+        catch (Exception e) when (e is FileNotFoundException or XmlException)
+        {
+            return [];
+        }
+    }
+
+    private static string DescribeAbort(Invocation invocation, int exitCode)
+    {
+        var cause = exitCode == ProcessScope.TimedOut
+            ? $"The suite timed out after {invocation.Timeout.TotalMinutes} minutes."
+            : $"The suite exited with code {exitCode} without reporting a failed test.";
+        return string.Join('\n', File.ReadLines(invocation.LogFile!).TakeLast(20).Prepend(cause));
+    }
+
+    private static void PrintMeasurements(string results)
+    {
+        var files = Directory.GetFiles(results, "measured*.txt").Concat(Directory.GetFiles(results, "figures.txt"));
+        foreach (var line in files.SelectMany(File.ReadLines))
+        {
+            Console.WriteLine($"    {line}");
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using System.Collections.Immutable;
+using HaAgent.Build.Servers;
+
+namespace HaAgent.Build.Testing;
+
+/// <summary>One run of one test project.</summary>
+/// <param name="Project">The name of a directory in <c>tests</c>.</param>
+internal sealed record TestSuite(string Project)
+{
+    /// <summary>Identifies the run in the output and in <c>artifacts/test-results</c>.</summary>
+    public string Name { get; init; } = Project;
+
+    /// <summary>Arguments for the xUnit.net runner, usually filters.</summary>
+    public ImmutableArray<string> Arguments { get; init; } = [];
+
+    public ImmutableDictionary<string, string> Environment { get; init; } = [];
+
+    /// <summary>Whether the servers of the tests keep their data on tmpfs.</summary>
+    public bool InMemory { get; init; }
+
+    /// <summary>Whether the suite gets only the CPU time that other processes leave unused.</summary>
+    public bool IdlePriority { get; init; }
+
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
+
+    public TestSuite WithArguments(params IEnumerable<string> arguments) =>
+        this with { Arguments = Arguments.AddRange(arguments) };
+
+    public TestSuite WithVariable(string name, string value) =>
+        this with { Environment = Environment.SetItem(name, value) };
+
+    /// <summary>Puts the executables of a server at the front of <c>PATH</c>, and adds its name to the suite's.</summary>
+    public TestSuite WithServer(ServerInstallation server) => this with
+    {
+        Name = $"{Name}-{server.Name}",
+        Environment = Environment.SetItem(
+            "PATH", $"{server.BinDirectory}:{System.Environment.GetEnvironmentVariable("PATH")}"),
+    };
+
+    public TestSuite WithPostgres(ServerInstallation postgres) =>
+        WithServer(postgres).WithVariable("HAAGENT_TEST_PG_BIN", postgres.BinDirectory);
+}

@@ -1,0 +1,73 @@
+using System.Collections.Concurrent;
+
+namespace HaAgent.Build.Testing;
+
+/// <summary>Collects the outcomes of a whole run. Suites may add to it concurrently.</summary>
+internal sealed class TestSummary(TextWriter output)
+{
+    private const int SlowestCount = 10;
+    private const int DetailedFailures = 10;
+
+    private readonly ConcurrentQueue<TestOutcome> _outcomes = new();
+
+    /// <summary>Records the outcomes of a suite, and prints its totals and the names of its failed tests.</summary>
+    public void Add(string suite, IReadOnlyList<TestOutcome> outcomes, TimeSpan duration)
+    {
+        var totals = $"{suite,-38} {Totals(outcomes),36} {duration.TotalSeconds,7:0.0} s";
+        var failures = With(Verdict.Failed, outcomes).Select(failure => $"  FAILED {failure.Name}");
+        output.WriteLine(string.Join('\n', failures.Prepend(totals)));
+        foreach (var outcome in outcomes)
+        {
+            Add(outcome);
+        }
+    }
+
+    public void Add(TestOutcome outcome) => _outcomes.Enqueue(outcome);
+
+    /// <summary>Prints the slowest, skipped and failed tests, and last <c>N passed, N failed, N skipped</c>.</summary>
+    /// <returns>The exit code: 0 if nothing failed, otherwise 1.</returns>
+    public int Print()
+    {
+        var slowest = _outcomes.Where(test => test.Duration > TimeSpan.Zero).OrderByDescending(test => test.Duration);
+        PrintSection(
+            "Slowest tests:",
+            slowest.Take(SlowestCount).Select(test => $"{test.Duration.TotalSeconds,6:0.0} s  {test.Name}"));
+        PrintSection(
+            "Skipped:",
+            With(Verdict.Skipped, _outcomes).GroupBy(test => test.Details).Select(DescribeSkips));
+        var failures = With(Verdict.Failed, _outcomes).ToList();
+        PrintSection("Failed:", failures.Select(DescribeFailure));
+
+        output.WriteLine();
+        output.WriteLine(Totals(_outcomes));
+        return failures.Count == 0 ? 0 : 1;
+    }
+
+    private static IEnumerable<TestOutcome> With(Verdict verdict, IEnumerable<TestOutcome> outcomes) =>
+        outcomes.Where(outcome => outcome.Verdict == verdict);
+
+    private static string Totals(IReadOnlyCollection<TestOutcome> outcomes)
+    {
+        return $"{Count(Verdict.Passed)} passed, {Count(Verdict.Failed)} failed, {Count(Verdict.Skipped)} skipped";
+
+        int Count(Verdict verdict) => With(verdict, outcomes).Count();
+    }
+
+    private static string DescribeSkips(IGrouping<string, TestOutcome> tests)
+    {
+        var others = tests.Count() > 1 ? $" and {tests.Count() - 1} more" : "";
+        return $"{tests.First().Name}{others}\n  {tests.Key}";
+    }
+
+    private static string DescribeFailure(TestOutcome failure, int index) =>
+        index < DetailedFailures ? $"{failure.Name}\n  {failure.Details.ReplaceLineEndings("\n  ")}" : failure.Name;
+
+    private void PrintSection(string title, IEnumerable<string> entries)
+    {
+        var text = string.Join('\n', entries);
+        if (text.Length > 0)
+        {
+            output.WriteLine($"\n{title}\n  {text.ReplaceLineEndings("\n  ")}");
+        }
+    }
+}

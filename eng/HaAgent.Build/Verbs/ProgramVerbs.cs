@@ -1,0 +1,62 @@
+using System.Globalization;
+using HaAgent.Build.Compilation;
+using HaAgent.Build.Processes;
+
+namespace HaAgent.Build.Verbs;
+
+/// <summary>The verbs that build one program and run it on the console. Each returns the exit code.</summary>
+internal sealed class ProgramVerbs(CancellationToken cancellation)
+{
+    /// <summary>From this many histories on, the faster native simulator makes up for its compilation.</summary>
+    private const int NativeSimulationThreshold = 1000;
+
+    public async Task<int> DemoAsync(bool failover)
+    {
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        return await BuildAndRunAsync("HaAgent.Demo", failover ? ["--failover"] : []);
+    }
+
+    public async Task<int> BenchAsync(string[] arguments)
+    {
+        if (!arguments.Contains("--bin"))
+        {
+            await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        }
+
+        return await BuildAndRunAsync("HaAgent.Bench", arguments);
+    }
+
+    public async Task<int> SimulateAsync(string[] arguments)
+    {
+        const string Project = "HaAgent.Simulation";
+        _ = int.TryParse(arguments.FirstOrDefault(), CultureInfo.InvariantCulture, out var histories);
+        if (histories < NativeSimulationThreshold)
+        {
+            return await BuildAndRunAsync(Project, arguments);
+        }
+
+        var output = Path.Join(Paths.Artifacts, "simulator");
+        await using (var dotnet = new DotNet())
+        {
+            await dotnet.PublishNativeAsync($"tests/{Project}", output, cancellation);
+        }
+
+        return await RunAsync(Path.Join(output, Project), arguments);
+    }
+
+    private async Task<int> BuildAndRunAsync(string project, string[] arguments)
+    {
+        await DotNet.BuildAsync($"tests/{project}", cancellation);
+        return await RunAsync(Paths.ProgramOf(project), arguments);
+    }
+
+    private async Task<int> RunAsync(string program, string[] arguments)
+    {
+        await using var scope = new ProcessScope();
+        var invocation = new Invocation(program, arguments) { Environment = NativePrograms.Environment };
+        var exitCode = await scope.RunAsync(invocation, cancellation);
+        return await scope.FindLeftoversAsync() is { Count: > 0 } leftovers
+            ? throw new BuildException($"These processes were left running:\n{string.Join('\n', leftovers)}")
+            : exitCode;
+    }
+}

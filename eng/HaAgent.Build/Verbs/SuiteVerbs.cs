@@ -1,0 +1,102 @@
+using HaAgent.Build.Compilation;
+using HaAgent.Build.Mutation;
+using HaAgent.Build.Processes;
+using HaAgent.Build.Servers;
+using HaAgent.Build.Testing;
+
+namespace HaAgent.Build.Verbs;
+
+/// <param name="Names">A test is selected if its full name contains one of these. Empty selects all.</param>
+/// <param name="Repetitions">How many times the selected tests run.</param>
+internal sealed record TestSelection(IReadOnlyList<string> Names, int Repetitions)
+{
+    public static TestSelection All { get; } = new([], Repetitions: 1);
+}
+
+/// <summary>The verbs that run selected suites. Each returns the exit code.</summary>
+internal sealed class SuiteVerbs(CancellationToken cancellation)
+{
+    private readonly TestSummary _summary = new(Console.Out);
+
+    public Task<int> IntegrationAsync(TestSelection selection) => BuildAndRunAsync(Suites.IntegrationTests, selection);
+
+    public async Task<int> EndToEndAsync(TestSelection selection)
+    {
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        return await BuildAndRunAsync([Suites.NativeEndToEnd], selection);
+    }
+
+    public async Task<int> SoakAsync(TestSuite suite)
+    {
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        return await BuildAndRunAsync([suite], TestSelection.All);
+    }
+
+    public async Task<int> NewestEtcdAsync(TestSelection selection)
+    {
+        await using var scope = new ProcessScope();
+        var etcd = await NewestEtcd.UnpackAsync(scope, cancellation);
+        return await BuildAndRunAsync([Suites.Dcs.WithServer(etcd)], selection);
+    }
+
+    /// <param name="majors">Empty selects all supported versions.</param>
+    public async Task<int> PostgresAsync(IReadOnlyList<int> majors)
+    {
+        var installations = new List<ServerInstallation>();
+        foreach (var major in majors.Count > 0 ? majors : PostgresVersions.Supported)
+        {
+            installations.Add(await PostgresVersions.GetAsync(major, cancellation));
+        }
+
+        await DotNet.BuildAsync(Paths.Solution, cancellation);
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        var runner = new TestRunner(_summary, cancellation);
+        foreach (var postgres in installations)
+        {
+            await runner.RunAsync(Suites.Postgres.WithPostgres(postgres));
+            await runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
+        }
+
+        return _summary.Print();
+    }
+
+    public async Task<int> MutantsAsync(IReadOnlyList<string> names)
+    {
+        await new MutationRunner(idlePriority: false, cancellation).RunAsync(names, _summary);
+        return _summary.Print();
+    }
+
+    public Task<int> WriteDecisionsAsync() =>
+        RegenerateAsync(Suites.Core.WithVariable("HAAGENT_WRITE_DECISIONS", "1"), "The_document_of_decisions");
+
+    public Task<int> WriteManualPageAsync() =>
+        RegenerateAsync(Suites.Ctl.WithVariable("HAAGENT_WRITE_MAN", "1"), "The_manual_page");
+
+    /// <summary>The test that compares a generated file with its expected content writes it if a variable is set.</summary>
+    private Task<int> RegenerateAsync(TestSuite suite, string testClass) =>
+        BuildAndRunAsync([suite], new TestSelection([testClass], Repetitions: 1));
+
+    private async Task<int> BuildAndRunAsync(IReadOnlyList<TestSuite> suites, TestSelection selection)
+    {
+        if (selection.Repetitions < 1)
+        {
+            throw new BuildException($"--repeat must be at least 1, but it is {selection.Repetitions}.");
+        }
+
+        foreach (var suite in suites)
+        {
+            await DotNet.BuildAsync($"tests/{suite.Project}", cancellation);
+        }
+
+        var filter = selection.Names.SelectMany(name => new[] { "-method", $"*{name}*" });
+        var runner = new TestRunner(_summary, cancellation);
+        for (var run = 1; run <= selection.Repetitions; run++)
+        {
+            // Each repetition has its own directory for results, so that it keeps the logs of an earlier failure.
+            var suffix = selection.Repetitions > 1 ? $"-{run}" : "";
+            await runner.RunAsync(suites.Select(suite => suite.WithArguments(filter) with { Name = suite.Name + suffix }));
+        }
+
+        return _summary.Print();
+    }
+}

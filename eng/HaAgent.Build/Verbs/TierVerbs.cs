@@ -1,0 +1,150 @@
+using System.Diagnostics;
+using Bullseye;
+using HaAgent.Build.Compilation;
+using HaAgent.Build.Mutation;
+using HaAgent.Build.Processes;
+using HaAgent.Build.Servers;
+using HaAgent.Build.Testing;
+
+namespace HaAgent.Build.Verbs;
+
+/// <summary>The verbs <c>check</c>, <c>test</c> and <c>test --all</c>, each defined as a graph of steps.</summary>
+/// <remarks>
+/// Tests with real servers mostly wait, and they fail if the servers are starved of CPU time. So they run one step at a
+/// time, while the CPU-bound steps run beside them at idle priority. See docs/adr/0026-test-tiers.md.
+/// </remarks>
+internal sealed class TierVerbs
+{
+    private readonly Targets _steps = new();
+    private readonly List<string> _names = [];
+    private readonly TestSummary _summary = new(Console.Out);
+    private readonly Stopwatch _stopwatch = new();
+    private readonly TestRunner _runner;
+    private readonly CancellationToken _cancellation;
+
+    public TierVerbs(CancellationToken cancellation)
+    {
+        _cancellation = cancellation;
+        _runner = new TestRunner(_summary, cancellation);
+    }
+
+    public Task<int> CheckAsync()
+    {
+        AddBuildSteps();
+        AddTests("unit", after: ["build"], Suites.QuickTier([.. Suites.UnitTests, Suites.ShortSimulation]));
+        return RunAsync();
+    }
+
+    public Task<int> QuickAsync()
+    {
+        AddBuildSteps();
+        AddTests("unit", after: ["build"], Suites.QuickTier(Suites.UnitTests));
+        AddTests("integration", after: ["unit"], Suites.QuickTier(Suites.IntegrationTests));
+        AddTests("end-to-end", after: ["integration"], Suites.QuickTier(Suites.EndToEnd));
+
+        AddTests("simulation", after: ["build"], Suites.QuickTier(Suites.Simulation with { IdlePriority = true }));
+        return RunAsync();
+    }
+
+    public Task<int> AllAsync()
+    {
+        AddBuildSteps();
+        AddTests("unit", after: ["build"], Suites.UnitTests);
+        AddTests("integration", after: ["unit"], Suites.IntegrationTests);
+        Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
+        AddTests("end-to-end", after: ["newest-etcd", "publish"], Suites.NativeEndToEnd);
+        Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
+
+        Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
+        AddTests("simulation", after: ["publish"], Suites.FullSimulation with { IdlePriority = true });
+        Add("mutants", after: ["simulation"], TestMutantsAsync);
+        return RunAsync();
+    }
+
+    private void AddBuildSteps()
+    {
+        Add("lint", after: [], () => Lint.CheckAsync(_cancellation));
+        Add("build", after: [], () => DotNet.BuildAsync(Paths.Solution, _cancellation));
+    }
+
+    private void AddTests(string name, string[] after, params IEnumerable<TestSuite> suites) =>
+        Add(name, after, () => _runner.RunAsync(suites));
+
+    private Task TestMutantsAsync() =>
+        new MutationRunner(idlePriority: true, _cancellation).RunAsync(names: [], _summary);
+
+    private async Task TestNewestPostgresAsync()
+    {
+        var download = PostgresVersions.GetAsync(PostgresVersions.Supported[^1], _cancellation);
+        if (await TryDownloadAsync("newest PostgreSQL", download) is { } postgres)
+        {
+            await _runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
+        }
+    }
+
+    private async Task TestNewestEtcdAsync()
+    {
+        await using var scope = new ProcessScope();
+        if (await TryDownloadAsync("newest etcd", NewestEtcd.UnpackAsync(scope, _cancellation)) is { } etcd)
+        {
+            await _runner.RunAsync(Suites.EtcdCompatibility.WithServer(etcd));
+        }
+    }
+
+    /// <summary>These servers do not come from the distribution, so a failed download is a skip, not a failure.</summary>
+    private async Task<ServerInstallation?> TryDownloadAsync(string name, Task<ServerInstallation> download)
+    {
+        try
+        {
+            return await download;
+        }
+        catch (BuildException e)
+        {
+            _summary.Add(TestOutcome.Skip(name, e.Message));
+            return null;
+        }
+    }
+
+    private void Add(string name, string[] after, Func<Task> action)
+    {
+        _names.Add(name);
+        _steps.Add(name, dependsOn: after, () => RunStepAsync(name, action));
+    }
+
+    private async Task RunStepAsync(string step, Func<Task> action)
+    {
+        Report($"{step} started");
+        try
+        {
+            await action();
+            Report($"{step} finished");
+        }
+        catch (Exception e) when (!_cancellation.IsCancellationRequested)
+        {
+            Report($"{step} FAILED; the steps that depend on it do not run");
+            _summary.Add(TestOutcome.Failure($"step \"{step}\"", e is BuildException ? e.Message : e.ToString()));
+            throw;
+        }
+    }
+
+    private async Task<int> RunAsync()
+    {
+        _stopwatch.Start();
+        Paths.DeleteDirectory(Paths.TestResults);
+        try
+        {
+            // Bullseye's own output is discarded: it would call a step with failed tests successful.
+            await _steps.RunWithoutExitingAsync(_names, new Options { Parallel = true }, outputWriter: TextWriter.Null);
+        }
+        catch (TargetFailedException)
+        {
+            // The failure is in the summary, unless the run was interrupted.
+            _cancellation.ThrowIfCancellationRequested();
+        }
+
+        return _summary.Print();
+    }
+
+    private void Report(string progress) =>
+        Console.WriteLine($"[{(int)_stopwatch.Elapsed.TotalMinutes:00}:{_stopwatch.Elapsed.Seconds:00}] {progress}");
+}
