@@ -39,7 +39,7 @@ jobs:
           cache: true
           cache-dependency-path: "**/packages.lock.json"
 
-      - name: Run the default tests
+      - name: Run the quick tier
         timeout-minutes: 22
         run: sudo --preserve-env env "PATH=$PATH" ./build.sh test
 
@@ -53,6 +53,23 @@ jobs:
         with:
           name: test-results
           path: artifacts/test-results
+
+  # The quick tier does not compile the native programs. The demo does, and fails over with them.
+  demo:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # MinVer derives the version from git tags.
+          persist-credentials: false
+
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+
+      - name: Run the failover demo
+        run: sudo --preserve-env env "PATH=$PATH" ./build.sh demo --failover
 
   test-all:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
