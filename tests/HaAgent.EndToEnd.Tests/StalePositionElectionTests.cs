@@ -1,32 +1,37 @@
+using System.Globalization;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Etcd;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>This test must act within one second of a given instant, so it runs alone.</summary>
+/// <summary>An election compares the current LSNs of the replicas, not the older ones in the DCS.</summary>
+/// <remarks>The test must act in the last second before the leader publishes its LSN, so it runs alone.</remarks>
 [Collection(nameof(Undisturbed))]
 public class StalePositionElectionTests : ClusterTest
 {
-    private static readonly TimeProvider Clock = TimeProvider.System;
+    private const string BulkRows = "6000";
 
     [Fact]
-    public async Task Makes_the_replica_leader_that_is_ten_megabytes_ahead_however_old_the_published_positions_are()
+    public async Task PromotesTheReplicaWithMoreWal_WhenThePublishedPositionsAreStale()
     {
-        // One tick of the leader every ten seconds: what the store knows of positions is then up to ten seconds old.
-        var old = await StartAsync(new ClusterOptions { TtlSeconds = 20, LoopWaitSeconds = 10, RetryTimeoutSeconds = 5, Witness = false });
+        // With loop_wait at 10 s, the LSNs in the DCS are up to ten seconds old.
+        var old = await StartAsync(
+            new ClusterOptions { TtlSeconds = 20, LoopWaitSeconds = 10, RetryTimeoutSeconds = 5, Witness = false });
         var replicas = Cluster.Nodes.Where(n => n != old).ToArray();
         var (ahead, behind) = (replicas[0], replicas[1]);
-        await old.QueryAsync("CREATE TABLE bulk (payload text); ALTER TABLE bulk ALTER payload SET STORAGE EXTERNAL"); // not compressed
+        await old.QueryAsync("CREATE TABLE bulk (payload text)");
+        await old.QueryAsync("ALTER TABLE bulk ALTER payload SET STORAGE EXTERNAL"); // disables compression
 
-        using var lagging = await OneIsAheadNineSecondsAfterTheTickAsync(old, ahead, behind);
+        using var stoppedReceiver = await CreateUnpublishedLagAsync(old, ahead, behind);
         await old.LoseHostAsync();
-        lagging.Dispose(); // the laggard is alive and well when the race begins; it only has less
+        stoppedReceiver.Dispose(); // the lagging replica is healthy when the election begins
 
+        const string Receivers = "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'";
         await Eventually.HoldsAsync(
-            "the laggard has read what was still on its way",
+            $"{behind.Name} has received the WAL that was in transit",
             Soon,
-            async () => await behind.QueryAsync("SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "0");
+            async () => await behind.QueryAsync(Receivers) == "0");
         var lead = await DistanceAsync(ahead, behind);
         Assert.True(lead >= 10 * 1024 * 1024, $"{ahead.Name} is only {lead} bytes ahead: the test proves nothing");
 
@@ -37,53 +42,49 @@ public class StalePositionElectionTests : ClusterTest
         Assert.Equal(BulkRows, await successor.QueryAsync("SELECT count(*) FROM bulk"));
     }
 
-    private const string BulkRows = "6000";
-
     /// <summary>
-    /// Right after the leader has published its position: stops one replica's WAL receiver, writes some 45 MB that the other one gets, and
-    /// waits until nine seconds have passed. Starts over when the leader published once more meanwhile.
+    /// Right after the leader has published its LSN, stops the WAL receiver of one replica and writes about 45 MB.
+    /// Returns nine seconds after the publication. Starts over if the leader has published again in the meantime.
     /// </summary>
-    private async Task<StoppedProcess> OneIsAheadNineSecondsAfterTheTickAsync(AgentProcess old, AgentProcess ahead, AgentProcess behind)
+    private async Task<StoppedProcess> CreateUnpublishedLagAsync(
+        AgentProcess leader, AgentProcess ahead, AgentProcess behind)
     {
         for (var attempt = 0; attempt < 5; attempt++)
         {
-            var tick = await NextTickAsync(old);
-            var ticked = Clock.GetTimestamp();
+            var status = await WaitForNextStatusAsync(leader);
+            var publishedAt = TimeProvider.System.GetTimestamp();
             var receiver = StoppedProcess.ReceiverOf(behind);
-            await old.QueryAsync("TRUNCATE bulk");
-            await old.QueryAsync($"INSERT INTO bulk SELECT repeat('x', 7680) FROM generate_series(1, {BulkRows})");
-            await TestCluster.WaitUntilCaughtUpAsync(old, [ahead], Soon);
+            await leader.QueryAsync("TRUNCATE bulk");
+            await leader.QueryAsync($"INSERT INTO bulk SELECT repeat('x', 7680) FROM generate_series(1, {BulkRows})");
+            await TestCluster.WaitUntilCaughtUpAsync(leader, [ahead], Soon);
 
-            // The age of what is published is the point: as old as it can get, just before the next tick. No event marks that.
-            await Eventually.ReachedAsync(ticked, TimeSpan.FromSeconds(9), TestContext.Current.CancellationToken);
-            if (await Cluster.ReadStoreAsync("status") == tick)
+            // The published LSN is oldest just before the next publication. No event marks that moment.
+            await Eventually.ReachedAsync(publishedAt, TimeSpan.FromSeconds(9), TestContext.Current.CancellationToken);
+            if (await Cluster.ReadStoreAsync("status") == status)
             {
                 return receiver;
             }
 
             receiver.Dispose();
-            await TestCluster.WaitUntilCaughtUpAsync(old, [behind], Patience);
+            await TestCluster.WaitUntilCaughtUpAsync(leader, [behind], Patience);
         }
 
-        throw new InvalidOperationException("The leader published its position more often than every nine seconds, five times over.");
+        throw new InvalidOperationException("In five attempts, the leader published its LSN within nine seconds.");
     }
 
-    /// <summary>Writes a little, so that the leader has something to publish, and waits until it has.</summary>
-    private async Task<StoredValue> NextTickAsync(AgentProcess leader)
+    /// <summary>Writes a row, so that the LSN of the leader changes, and waits until the leader publishes it.</summary>
+    private async Task<StoredValue> WaitForNextStatusAsync(AgentProcess leader)
     {
         var before = await Cluster.ReadStoreAsync("status");
-        await leader.QueryAsync("CREATE TABLE IF NOT EXISTS tick (at timestamptz); INSERT INTO tick VALUES (clock_timestamp())");
-        return await Eventually.YieldsAsync(
-            "the leader publishes its position",
-            Soon,
-            async () => await Cluster.ReadStoreAsync("status") is { } now && now.ModRevision != before?.ModRevision ? now : null);
+        await leader.QueryAsync("CREATE TABLE IF NOT EXISTS tick (at timestamptz); INSERT INTO tick VALUES (now())");
+        return await Eventually.YieldsAsync("the leader publishes its LSN", Soon, async () =>
+            await Cluster.ReadStoreAsync("status") is { } now && now.ModRevision != before?.ModRevision ? now : null);
     }
 
     private static async Task<long> DistanceAsync(AgentProcess ahead, AgentProcess behind)
     {
         var position = await behind.QueryAsync("SELECT pg_last_wal_receive_lsn()");
-        return long.Parse(
-            (await ahead.QueryAsync($"SELECT (pg_last_wal_receive_lsn() - '{position}')::bigint"))!,
-            System.Globalization.CultureInfo.InvariantCulture);
+        var distance = await ahead.QueryAsync($"SELECT (pg_last_wal_receive_lsn() - '{position}')::bigint");
+        return long.Parse(distance!, CultureInfo.InvariantCulture);
     }
 }
