@@ -24,11 +24,11 @@ public class The_published_files : ClusterTest
     {
         var agent = await Command.RunAsync("env", [.. NoSdk, AgentBinaries.Agent, "--version"], Soon);
         Assert.Equal(0, agent.ExitCode);
-        Assert.StartsWith("haagent ", agent.Out, StringComparison.Ordinal);
+        Assert.Matches(@"^haagent (?!0\.0\.0)\d+\.\d+\.\d+", agent.Out);
 
         var ctl = await Command.RunAsync("env", [.. NoSdk, AgentBinaries.Ctl, "version"], Soon);
         Assert.Equal(0, ctl.ExitCode);
-        Assert.StartsWith("haagentctl version ", ctl.Out, StringComparison.Ordinal);
+        Assert.Matches(@"^haagentctl version (?!0\.0\.0)\d+\.\d+\.\d+", ctl.Out);
     }
 
     [Fact]
