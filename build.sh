@@ -16,7 +16,7 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
 export MSBUILDDISABLENODEREUSE=1 DOTNET_CLI_USE_MSBUILD_SERVER=0 UseSharedCompilation=false
 # The SDK then runs without libicu, whose package name differs in every release of a distribution.
 export DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
-# Compilers and tests are short-lived, so they start faster without profiling and without write protection of code pages.
+# Compilers and tests start faster without profiling and without write protection of generated code.
 export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
 # Spinning threads would take CPU time from the servers under test.
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
@@ -69,12 +69,12 @@ need_test_tools() {
 
 find_missing_packages() {
   need ca-certificates /etc/ssl/certs/ca-certificates.crt # for NuGet
-  [[ ! -e .git ]] || need git git                         # for the version number
-  case $1 in
-    publish | sim) need_linker ;;
-    demo) need_linker && need_cluster ;;
-    check | integration | etcd | coverage) need_cluster && need_test_tools ;;
-    test | e2e | postgres | soak | bench) need_linker && need_cluster && need_test_tools ;;
+  case "$* " in
+    *' --help '* | *' -h '*) ;;
+    'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
+    'demo '*) need_linker && need_cluster ;;
+    'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;
+    'test '* | 'check '* | 'integration '* | 'etcd '* | 'coverage '*) need_cluster && need_test_tools ;;
   esac
 }
 
@@ -97,7 +97,7 @@ install_packages() (
 )
 
 provide_packages() {
-  find_missing_packages "$1"
+  find_missing_packages "$@"
   ((${#missing[@]} > 0)) || return 0
   command -v apt-get >/dev/null || die "install the equivalents of these Debian packages: ${missing[*]}"
   if ((EUID != 0)); then
@@ -130,7 +130,13 @@ compile_build_program() {
     die "could not compile eng/HaAgent.Build:"$'\n'"$output"
 }
 
+if [[ $* == clean ]]; then
+  rm -rf artifacts {src,tests,eng}/*/{bin,obj}
+  exit
+fi
 find_sdk
-provide_packages "${1:-help}"
+provide_packages "$@"
+# MinVer fails if git is missing or rejects the repository, for example because another user owns it.
+git rev-parse HEAD >/dev/null 2>&1 || export MinVerSkip=true
 compile_build_program
 exec dotnet artifacts/build/bin/HaAgent.Build/release/HaAgent.Build.dll "$@"

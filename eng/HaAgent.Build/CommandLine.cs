@@ -28,9 +28,9 @@ internal static class CommandLine
             Postgres(suites),
             Soak(suites),
             WithArguments("mutants", "Check that the simulator detects the faults in eng/mutants.txt.", "name")
-                .Runs(result => suites.MutantsAsync(result.GetRequiredValue<string[]>("name"))),
+                .Runs(result => suites.MutantsAsync(Values(result, "name"))),
             WithArguments("sim", "Simulate random histories (\"sim 2000\"), or replay one (\"sim --seed 42\").")
-                .Runs(result => programs.SimulateAsync(result.GetRequiredValue<string[]>("arguments"))),
+                .Runs(result => programs.SimulateAsync(Values(result, "arguments"))),
             Bench(programs),
             Verb("coverage", "Write an HTML coverage report to artifacts/coverage.")
                 .Runs(_ => CoverageReport.WriteAsync(cancellation)),
@@ -39,7 +39,7 @@ internal static class CommandLine
             Verb("decisions", "Regenerate docs/decisions.md.").Runs(_ => suites.WriteDecisionsAsync()),
             Verb("man", "Regenerate packaging/man/haagentctl.1.").Runs(_ => suites.WriteManualPageAsync()),
             Verb("format", "Format all C# files.").Runs(_ => Lint.FormatAsync(cancellation)),
-            Verb("clean", "Remove all build output.").Runs(_ => Task.Run(Paths.DeleteBuildOutput)),
+            Verb("clean", "Remove all build output."), // implemented in build.sh
         };
     }
 
@@ -83,7 +83,7 @@ internal static class CommandLine
         majors.AcceptOnlyFromAmong([.. PostgresVersions.Supported.Select(major => $"{major}")]);
         var command = Verb("postgres", "Test with other PostgreSQL versions. micromamba downloads missing ones.");
         command.Add(majors);
-        return command.Runs(result => suites.PostgresAsync(result.GetRequiredValue(majors)));
+        return command.Runs(result => suites.PostgresAsync(result.GetValue(majors) ?? []));
     }
 
     private static Command Soak(SuiteVerbs suites)
@@ -117,9 +117,13 @@ internal static class CommandLine
     {
         var footprint = WithArguments(
             "footprint",
-            "Compare the resource use of an idle cluster with that of Patroni. --ours omits Patroni, --minutes N sets "
-            + "the idle time, and --bin DIR measures the programs in DIR.");
-        footprint.Runs(result => programs.BenchAsync(result.GetRequiredValue<string[]>("arguments")));
+            """
+            Compare the resource use of an idle cluster with that of Patroni.
+              --ours       omit Patroni
+              --minutes N  leave the clusters idle for N minutes instead of 2
+              --bin DIR    measure the programs in DIR instead of artifacts/publish
+            """);
+        footprint.Runs(result => programs.BenchAsync(Values(result, "arguments")));
         var bench = Verb("bench", "Run a benchmark.");
         bench.Add(footprint);
         return bench;
@@ -131,6 +135,8 @@ internal static class CommandLine
         command.Add(new Argument<string[]>(argument));
         return command;
     }
+
+    private static string[] Values(ParseResult result, string argument) => result.GetValue<string[]>(argument) ?? [];
 
     private static Command Verb(string name, string description, params Option[] options)
     {

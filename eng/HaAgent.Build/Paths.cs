@@ -38,17 +38,6 @@ internal static class Paths
         }
     }
 
-    public static void DeleteBuildOutput()
-    {
-        DeleteDirectory(Artifacts);
-        string[] parents = ["src", "tests", "eng"];
-        foreach (var project in parents.SelectMany(name => Directory.GetDirectories(Path.Join(Root, name))))
-        {
-            DeleteDirectory(Path.Join(project, "bin"));
-            DeleteDirectory(Path.Join(project, "obj"));
-        }
-    }
-
     private static string FindRoot()
     {
         var directory = AppContext.BaseDirectory;

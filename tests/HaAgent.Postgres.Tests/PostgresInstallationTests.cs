@@ -19,6 +19,8 @@ public class PostgresInstallationTests
             File.WriteAllText(file, "");
         }
 
-        Assert.Equal(expected is null ? null : root.File($"{expected}/bin"), PostgresInstallation.FindNewest(root.Path));
+        var found = PostgresInstallation.FindNewest(root.Path);
+
+        Assert.Equal(expected is null ? null : root.File($"{expected}/bin"), found);
     }
 }

@@ -60,7 +60,11 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
             new Invocation("dotnet", arguments) { IdlePriority = idlePriority, Timeout = TimeSpan.FromMinutes(30) },
             cancellation);
 
-    public ValueTask DisposeAsync() => _scope.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _scope.DisposeAsync();
+        File.Delete($"/tmp/{_compilerId}"); // the socket of the compiler server, which was killed
+    }
 
     private static bool IsUnexpectedWarning(string line) =>
         line.Contains(": warning ", StringComparison.Ordinal) && !line.Contains(KnownWarning, StringComparison.Ordinal);

@@ -23,7 +23,7 @@ internal static class Lint
         {
             await scope.RunQuietlyAsync(new Invocation("dotnet", [.. Format, "--verify-no-changes"]), cancellation);
         }
-        catch (BuildException e)
+        catch (BuildException e) when (e.Message.Contains(": error ", StringComparison.Ordinal))
         {
             throw new BuildException($"Some files are not formatted. Run \"./build.sh format\".\n{e.Message}");
         }

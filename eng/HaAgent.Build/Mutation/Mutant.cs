@@ -7,12 +7,11 @@ namespace HaAgent.Build.Mutation;
 /// <param name="Seed">A seed that has detected the fault before. Null if none is recorded.</param>
 internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string Invariants, int? Seed)
 {
-    public static string ListFile => Path.Join(Paths.Root, "eng/mutants.txt");
-
-    public static IReadOnlyList<Mutant> ReadAll() =>
-    [
-        .. File.ReadAllText(ListFile).Split("\n\n").Select(ParseFields).Where(fields => fields.Count > 0).Select(Create),
-    ];
+    public static IReadOnlyList<Mutant> ReadAll()
+    {
+        var entries = File.ReadAllText(Path.Join(Paths.Root, "eng/mutants.txt")).Split("\n\n");
+        return [.. entries.Select(ParseFields).Where(fields => fields.Count > 0).Select(Create)];
+    }
 
     private static Dictionary<string, string> ParseFields(string entry) => entry
         .Split('\n', StringSplitOptions.RemoveEmptyEntries)

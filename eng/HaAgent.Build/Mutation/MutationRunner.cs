@@ -7,26 +7,28 @@ using HaAgent.Build.Testing;
 
 namespace HaAgent.Build.Mutation;
 
-/// <summary>Builds each mutant in a copy of the sources, and checks that one of the seeds 1 to 1,000 detects it.</summary>
+/// <summary>Builds each mutant in a copy of the sources, and checks that a seed from 1 to 1,000 detects it.</summary>
 internal sealed partial class MutationRunner(bool idlePriority, CancellationToken cancellation)
 {
     private const int Histories = 1000;
     private const string Simulator = "HaAgent.Simulation";
 
     private static readonly string Tree = Path.Join(Paths.Artifacts, "mutants");
+    private static readonly string Project = Path.Join(Tree, "tests", Simulator);
 
     /// <param name="names">The mutants to test. Empty selects all.</param>
-    /// <exception cref="BuildException">A name is unknown, or a mutant does not compile.</exception>
+    /// <exception cref="BuildException">A name is unknown.</exception>
     public async Task RunAsync(IReadOnlyList<string> names, TestSummary summary)
     {
         var stopwatch = Stopwatch.StartNew();
         var mutants = Select(names);
         CopySources();
         await using var dotnet = new DotNet(idlePriority);
+        await dotnet.RunAsync(["restore", Project], cancellation);
         var outcomes = new List<TestOutcome>();
         foreach (var mutant in mutants)
         {
-            outcomes.Add(await TestAsync(mutant, dotnet, restore: outcomes.Count == 0));
+            outcomes.Add(await TestAsync(mutant, dotnet));
         }
 
         summary.Add("mutants", outcomes, stopwatch.Elapsed);
@@ -57,49 +59,57 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         }
     }
 
-    private async Task<TestOutcome> TestAsync(Mutant mutant, DotNet dotnet, bool restore)
+    private async Task<TestOutcome> TestAsync(Mutant mutant, DotNet dotnet)
     {
         var stopwatch = Stopwatch.StartNew();
-        await BuildAsync(mutant, dotnet, restore);
         var name = $"mutant {mutant.Name}";
-
-        // The recorded seed usually still detects the mutant, which avoids a search of up to 1,000 histories.
-        if (mutant.Seed is >= 1 and <= Histories and { } recorded && await FindSeedAsync(mutant, recorded, 1) is not null)
+        try
         {
+            await BuildAsync(mutant, dotnet);
+            var seed = await DetectAsync(mutant);
+            var advice = seed == mutant.Seed ? "" : "; record this seed in eng/mutants.txt";
+            Console.WriteLine($"  {name} is detected by seed {seed}{advice}");
             return new TestOutcome(name, Verdict.Passed, stopwatch.Elapsed);
         }
-
-        if (await FindSeedAsync(mutant, first: 1, Histories) is not { } seed)
+        catch (BuildException e)
         {
-            var details = $"None of {Histories} histories violated one of these invariants: {mutant.Invariants}.";
-            return new TestOutcome(name, Verdict.Failed, stopwatch.Elapsed, details);
+            return new TestOutcome(name, Verdict.Failed, stopwatch.Elapsed, e.Message);
         }
-
-        Console.WriteLine($"  To skip the search next time, set \"seed: {seed}\" for {mutant.Name} in eng/mutants.txt.");
-        return new TestOutcome(name, Verdict.Passed, stopwatch.Elapsed);
     }
 
-    private async Task BuildAsync(Mutant mutant, DotNet dotnet, bool restore)
+    private async Task BuildAsync(Mutant mutant, DotNet dotnet)
     {
-        foreach (var edit in mutant.Edits)
+        try
         {
-            var file = Path.Join(Tree, edit.File);
-            File.WriteAllText(file, edit.ApplyTo(File.ReadAllText(file)));
+            foreach (var edit in mutant.Edits)
+            {
+                var file = Path.Join(Tree, edit.File);
+                File.WriteAllText(file, edit.ApplyTo(File.ReadAllText(file)));
+            }
+
+            // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
+            await dotnet.CompileAsync(
+                ["build", Project, "--no-restore", "-p:RunAnalyzers=false", "-p:WarningLevel=0"], cancellation);
         }
-
-        // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
-        string[] arguments =
-        [
-            "build", Path.Join(Tree, "tests", Simulator), .. restore ? [] : new[] { "--no-restore" },
-            "-p:RunAnalyzers=false", "-p:WarningLevel=0",
-        ];
-        await dotnet.CompileAsync(arguments, cancellation);
-
-        // Write the files instead of copying them: the next build needs a newer modification time.
-        foreach (var edit in mutant.Edits)
+        finally
         {
-            File.WriteAllText(Path.Join(Tree, edit.File), File.ReadAllText(Path.Join(Paths.Root, edit.File)));
+            // Write the files instead of copying them: the next build needs a newer modification time.
+            foreach (var edit in mutant.Edits)
+            {
+                File.WriteAllText(Path.Join(Tree, edit.File), File.ReadAllText(Path.Join(Paths.Root, edit.File)));
+            }
         }
+    }
+
+    /// <returns>A seed that detects the mutant.</returns>
+    /// <exception cref="BuildException">No seed detects it.</exception>
+    private async Task<int> DetectAsync(Mutant mutant)
+    {
+        // The recorded seed usually still detects the mutant, which avoids the search.
+        var recorded = mutant.Seed is >= 1 and <= Histories ? await FindSeedAsync(mutant, mutant.Seed.Value, 1) : null;
+        return recorded
+            ?? await FindSeedAsync(mutant, first: 1, Histories)
+            ?? throw new BuildException($"None of {Histories} histories violated any of: {mutant.Invariants}.");
     }
 
     /// <returns>A seed whose history violates one of the invariants of the mutant, or null.</returns>

@@ -13,6 +13,7 @@ internal sealed class ProcessScope : IAsyncDisposable
 
     private const string MarkerVariable = "HAAGENT_TEST_RUN";
     private const string MemoryFileSystem = "/dev/shm";
+    private const UnixFileMode ModeOfTmp = (UnixFileMode)0b1_111_111_111; // 1777
     private const long RequiredMemoryBytes = 4L << 30;
 
     // With sched_autogroup_enabled, Linux divides CPU time between sessions first, so the session is deprioritized too.
@@ -31,7 +32,7 @@ internal sealed class ProcessScope : IAsyncDisposable
         // Not TMPDIR: the postgres user needs access, and the path of a Unix socket is limited to 107 bytes.
         Directory = Path.Join(inMemory && IsMemoryFileSystemUsable() ? MemoryFileSystem : "/tmp", $"haagent-{_id}");
         System.IO.Directory.CreateDirectory(Directory);
-        File.SetUnixFileMode(Directory, (UnixFileMode)0b1_111_111_111);
+        File.SetUnixFileMode(Directory, ModeOfTmp);
     }
 
     /// <summary>Writable by all users. Programs find it in <c>HAAGENT_TEST_ROOT</c>.</summary>
@@ -119,8 +120,10 @@ internal sealed class ProcessScope : IAsyncDisposable
         var environment = invocation.Environment.Add(MarkerVariable, _id).Add("HAAGENT_TEST_ROOT", Directory);
 
         // In a session of its own, the program does not receive Ctrl-C from the terminal, and is stopped in order.
+        // The signals are reset because a background job of a shell ignores SIGINT and SIGQUIT, as would its children.
+        string[] resetSignals = ["env", "--default-signal"];
         return Cli.Wrap("setsid")
-            .WithArguments([.. redirect, .. priority, invocation.Program, .. invocation.Arguments])
+            .WithArguments([.. resetSignals, .. redirect, .. priority, invocation.Program, .. invocation.Arguments])
             .WithWorkingDirectory(invocation.WorkingDirectory)
             .WithEnvironmentVariables(environment.ToDictionary(pair => pair.Key, string? (pair) => pair.Value))
             .WithStandardOutputPipe(PipeTarget.ToStream(Console.OpenStandardOutput()))

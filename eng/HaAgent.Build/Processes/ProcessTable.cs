@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Build.Processes;
 
-/// <summary>Reads <c>/proc</c> and sends signals. A process that has exited or is inaccessible reads as empty.</summary>
+/// <summary>Reads <c>/proc</c> and sends signals. An exited or inaccessible process reads as empty.</summary>
 internal static class ProcessTable
 {
     private const int SigKill = 9;

@@ -5,13 +5,18 @@ namespace HaAgent.Build.Servers;
 /// <summary>Downloads the etcd of Debian unstable without installing it. This does not require root.</summary>
 internal static class NewestEtcd
 {
-    private const string Source =
-        "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n";
+    private const string Keyring = "/usr/share/keyrings/debian-archive-keyring.gpg";
+    private const string Source = $"deb [signed-by={Keyring}] http://deb.debian.org/debian sid main\n";
 
     /// <summary>Unpacks etcd and etcdctl into the directory of the scope.</summary>
     /// <exception cref="BuildException">The download failed, or the program does not run on this system.</exception>
     public static async Task<ServerInstallation> UnpackAsync(ProcessScope scope, CancellationToken cancellation)
     {
+        if (!File.Exists(Keyring))
+        {
+            throw new BuildException("The download of the newest etcd needs the package \"debian-archive-keyring\".");
+        }
+
         var root = scope.Directory;
         Directory.CreateDirectory(Path.Join(root, "state/lists/partial"));
         Directory.CreateDirectory(Path.Join(root, "cache/archives/partial"));

@@ -33,7 +33,7 @@ internal static class Suites
     public static TestSuite NativeEndToEnd { get; } =
         new(EndToEnd.Project) { Environment = NativePrograms.Environment, Timeout = TimeSpan.FromHours(1) };
 
-    /// <summary>The tests of the DCS contract, TLS, authentication and leases: they depend on the etcd version.</summary>
+    /// <summary>The tests that depend on the etcd version: the DCS contract, TLS, users and leases.</summary>
     public static TestSuite EtcdCompatibility { get; } = Dcs.WithArguments(
         "-method", "*.Tests.Etcd.*",
         "-method", "*.The_connection_to_etcd.*",

@@ -14,14 +14,36 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
         [new("DOTNET_TC_CallCountingDelayMs", "0"), new("DOTNET_TC_CallCountThreshold", "400")];
 
     /// <summary>Runs the suites in parallel.</summary>
-    /// <exception cref="BuildException">The filters of the suites match no test.</exception>
+    /// <exception cref="BuildException">None of the suites has a test that matches its filter.</exception>
     public async Task RunAsync(params IEnumerable<TestSuite> suites)
     {
         var counts = await Task.WhenAll(suites.Select(RunSuiteAsync));
         if (counts.Sum() == 0)
         {
-            throw new BuildException("No test matches the filter.");
+            throw new BuildException("No test has that name.");
         }
+    }
+
+    /// <summary>Explains why a suite has failed if its report does not show that. Otherwise returns null.</summary>
+    /// <param name="reported">Null if the report is missing or incomplete.</param>
+    public static string? FindAbnormalEnd(TestSuite suite, int exitCode, IReadOnlyList<TestOutcome>? reported)
+    {
+        if (exitCode == ProcessScope.TimedOut)
+        {
+            return $"The suite timed out after {suite.Timeout.TotalMinutes} minutes.";
+        }
+
+        if (reported is null)
+        {
+            return $"The suite exited with code {exitCode} without writing its report.";
+        }
+
+        if (exitCode != 0 && reported.All(outcome => outcome.Verdict != Verdict.Failed))
+        {
+            return $"The suite exited with code {exitCode}, although no test failed.";
+        }
+
+        return reported.Count == 0 && !suite.MayBeEmpty ? "The suite ran no test." : null;
     }
 
     /// <returns>The number of outcomes.</returns>
@@ -38,10 +60,12 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
         var invocation = CreateInvocation(suite, report, results);
         var exitCode = await scope.RunAsync(invocation, cancellation);
 
-        var outcomes = ReadReport(report, results);
-        if (exitCode != 0 && outcomes.All(outcome => outcome.Verdict != Verdict.Failed))
+        var reported = ReadReport(report, results);
+        List<TestOutcome> outcomes = [.. reported ?? []];
+        if (FindAbnormalEnd(suite, exitCode, reported) is { } cause)
         {
-            outcomes.Add(TestOutcome.Failure(suite.Name, DescribeAbort(invocation, exitCode)));
+            var output = File.ReadLines(invocation.LogFile!).TakeLast(20);
+            outcomes.Add(TestOutcome.Failure(suite.Name, string.Join('\n', output.Prepend(cause))));
         }
 
         if (await scope.FindLeftoversAsync() is { Count: > 0 } leftovers)
@@ -68,25 +92,17 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
             Timeout = suite.Timeout,
         };
 
-    private static List<TestOutcome> ReadReport(string report, string results)
+    private static IReadOnlyList<TestOutcome>? ReadReport(string report, string results)
     {
         try
         {
             File.Copy(report, Path.Join(results, "results.xml"));
-            return [.. XunitReport.Parse(File.ReadAllText(report))];
+            return XunitReport.Parse(File.ReadAllText(report));
         }
         catch (Exception e) when (e is FileNotFoundException or XmlException)
         {
-            return [];
+            return null;
         }
-    }
-
-    private static string DescribeAbort(Invocation invocation, int exitCode)
-    {
-        var cause = exitCode == ProcessScope.TimedOut
-            ? $"The suite timed out after {invocation.Timeout.TotalMinutes} minutes."
-            : $"The suite exited with code {exitCode} without reporting a failed test.";
-        return string.Join('\n', File.ReadLines(invocation.LogFile!).TakeLast(20).Prepend(cause));
     }
 
     private static void PrintMeasurements(string results)

@@ -21,6 +21,9 @@ internal sealed record TestSuite(string Project)
     /// <summary>Whether the suite gets only the CPU time that other processes leave unused.</summary>
     public bool IdlePriority { get; init; }
 
+    /// <summary>Whether a filter may match no test, because it is meant for another suite of the same run.</summary>
+    public bool MayBeEmpty { get; init; }
+
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
 
     public TestSuite WithArguments(params IEnumerable<string> arguments) =>
@@ -29,7 +32,7 @@ internal sealed record TestSuite(string Project)
     public TestSuite WithVariable(string name, string value) =>
         this with { Environment = Environment.SetItem(name, value) };
 
-    /// <summary>Puts the executables of a server at the front of <c>PATH</c>, and adds its name to the suite's.</summary>
+    /// <summary>Puts a server's executables at the front of <c>PATH</c>, and adds its name to the suite's.</summary>
     public TestSuite WithServer(ServerInstallation server) => this with
     {
         Name = $"{Name}-{server.Name}",

@@ -27,7 +27,10 @@ internal static class CoverageReport
             "test", Paths.Solution, "--configuration", "Release", "--no-build", "-terminalLogger:off", "-maxCpuCount:1",
             "--filter", "Category!=EndToEnd&Tier!=Slow", "--collect", Collector, "--results-directory", results,
         ];
-        var exitCode = await scope.RunAsync(new Invocation("dotnet", test), cancellation);
+
+        // Instrumented code simulates slowly, so only a few random histories are run.
+        var invocation = new Invocation("dotnet", test) { Environment = [new("HAAGENT_SIM_HISTORIES", "10")] };
+        var exitCode = await scope.RunAsync(invocation, cancellation);
 
         string[] generate =
         [

@@ -6,6 +6,7 @@ using HaAgent.Build.Testing;
 
 namespace HaAgent.Build.Verbs;
 
+/// <summary>The options <c>--only</c> and <c>--repeat</c>.</summary>
 /// <param name="Names">A test is selected if its full name contains one of these. Empty selects all.</param>
 /// <param name="Repetitions">How many times the selected tests run.</param>
 internal sealed record TestSelection(IReadOnlyList<string> Names, int Repetitions)
@@ -42,19 +43,11 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     /// <param name="majors">Empty selects all supported versions.</param>
     public async Task<int> PostgresAsync(IReadOnlyList<int> majors)
     {
-        var installations = new List<ServerInstallation>();
-        foreach (var major in majors.Count > 0 ? majors : PostgresVersions.Supported)
-        {
-            installations.Add(await PostgresVersions.GetAsync(major, cancellation));
-        }
-
         await DotNet.BuildAsync(Paths.Solution, cancellation);
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
-        var runner = new TestRunner(_summary, cancellation);
-        foreach (var postgres in installations)
+        foreach (var major in majors.Count > 0 ? majors : PostgresVersions.Supported)
         {
-            await runner.RunAsync(Suites.Postgres.WithPostgres(postgres));
-            await runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
+            await TestWithPostgresAsync(major);
         }
 
         return _summary.Print();
@@ -72,7 +65,22 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     public Task<int> WriteManualPageAsync() =>
         RegenerateAsync(Suites.Ctl.WithVariable("HAAGENT_WRITE_MAN", "1"), "The_manual_page");
 
-    /// <summary>The test that compares a generated file with its expected content writes it if a variable is set.</summary>
+    private async Task TestWithPostgresAsync(int major)
+    {
+        try
+        {
+            var postgres = await PostgresVersions.GetAsync(major, cancellation);
+            var runner = new TestRunner(_summary, cancellation);
+            await runner.RunAsync(Suites.Postgres.WithPostgres(postgres));
+            await runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
+        }
+        catch (BuildException e)
+        {
+            _summary.Add(TestOutcome.Failure($"PostgreSQL {major}", e.Message));
+        }
+    }
+
+    /// <summary>A variable makes the test that verifies a generated file write that file instead.</summary>
     private Task<int> RegenerateAsync(TestSuite suite, string testClass) =>
         BuildAndRunAsync([suite], new TestSelection([testClass], Repetitions: 1));
 
@@ -89,12 +97,13 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         }
 
         var filter = selection.Names.SelectMany(name => new[] { "-method", $"*{name}*" });
+        var filtered = suites.Select(suite => suite.WithArguments(filter) with { MayBeEmpty = true }).ToList();
         var runner = new TestRunner(_summary, cancellation);
         for (var run = 1; run <= selection.Repetitions; run++)
         {
             // Each repetition has its own directory for results, so that it keeps the logs of an earlier failure.
             var suffix = selection.Repetitions > 1 ? $"-{run}" : "";
-            await runner.RunAsync(suites.Select(suite => suite.WithArguments(filter) with { Name = suite.Name + suffix }));
+            await runner.RunAsync(filtered.Select(suite => suite with { Name = suite.Name + suffix }));
         }
 
         return _summary.Print();

@@ -11,7 +11,8 @@ namespace HaAgent.Build.Verbs;
 /// <summary>The verbs <c>check</c>, <c>test</c> and <c>test --all</c>, each defined as a graph of steps.</summary>
 /// <remarks>
 /// Tests with real servers mostly wait, and they fail if the servers are starved of CPU time. So they run one step at a
-/// time, while the CPU-bound steps run beside them at idle priority. See docs/adr/0026-test-tiers.md.
+/// time, while the CPU-bound steps run beside them at idle priority. Bullseye runs at most one step per core, so the
+/// graphs have two branches. See docs/adr/0026-test-tiers.md.
 /// </remarks>
 internal sealed class TierVerbs
 {
@@ -56,8 +57,8 @@ internal sealed class TierVerbs
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
 
         Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, _cancellation));
-        AddTests("simulation", after: ["publish"], Suites.FullSimulation with { IdlePriority = true });
-        Add("mutants", after: ["simulation"], TestMutantsAsync);
+        Add("mutants", after: ["publish"], TestMutantsAsync);
+        AddTests("simulation", after: ["mutants"], Suites.FullSimulation with { IdlePriority = true });
         return RunAsync();
     }
 
@@ -91,14 +92,14 @@ internal sealed class TierVerbs
         }
     }
 
-    /// <summary>These servers do not come from the distribution, so a failed download is a skip, not a failure.</summary>
+    /// <summary>These servers are optional, so a failed download is a failure only in CI.</summary>
     private async Task<ServerInstallation?> TryDownloadAsync(string name, Task<ServerInstallation> download)
     {
         try
         {
             return await download;
         }
-        catch (BuildException e)
+        catch (BuildException e) when (Environment.GetEnvironmentVariable("CI") is null)
         {
             _summary.Add(TestOutcome.Skip(name, e.Message));
             return null;

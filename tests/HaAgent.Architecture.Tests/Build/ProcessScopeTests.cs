@@ -17,7 +17,8 @@ public class ProcessScopeTests
         {
             await scope.RunQuietlyAsync(new Invocation("sh", ["-c", script]), Cancellation);
 
-            Assert.Contains(await scope.FindLeftoversAsync(), line => line.EndsWith(" sleep 600", StringComparison.Ordinal));
+            var leftovers = await scope.FindLeftoversAsync();
+            Assert.Contains(leftovers, line => line.EndsWith(" sleep 600", StringComparison.Ordinal));
         }
 
         Assert.Empty(await scope.FindLeftoversAsync());
@@ -42,6 +43,16 @@ public class ProcessScopeTests
         var error = await Assert.ThrowsAsync<BuildException>(() => scope.RunQuietlyAsync(invocation, Cancellation));
 
         Assert.EndsWith("exit code 3:\nit's one argument", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task StartsAProgramWithNoSignalIgnored()
+    {
+        await using var scope = new ProcessScope();
+
+        var output = await scope.RunQuietlyAsync(new Invocation("grep", ["SigIgn", "/proc/self/status"]), Cancellation);
+
+        Assert.Equal("SigIgn:\t0000000000000000\n", output);
     }
 
     [Fact]

@@ -8,7 +8,9 @@ public class TestReportTests
     private const string Report = """
         <assemblies><assembly>
           <errors>
-            <error type="test-collection-cleanup" name="Shared"><failure><message>two writers</message></failure></error>
+            <error type="test-collection-cleanup" name="Shared">
+              <failure><message>two writers</message></failure>
+            </error>
           </errors>
           <collection>
             <test name="A.Passes" result="Pass" time="1.5" />
@@ -42,11 +44,26 @@ public class TestReportTests
     [Fact]
     public void ListsTheTenSlowestTestsInOrder()
     {
-        var (exitCode, lines) = Summarize(
-            [.. Enumerable.Range(1, 12).Select(n => new TestOutcome($"T{n}", Verdict.Passed, TimeSpan.FromSeconds(n)))]);
+        var tests = Enumerable.Range(1, 12)
+            .Select(seconds => new TestOutcome($"T{seconds}", Verdict.Passed, TimeSpan.FromSeconds(seconds)));
+
+        var (exitCode, lines) = Summarize([.. tests]);
 
         var slowest = lines.Where(line => line.Contains(" s  T", StringComparison.Ordinal)).ToList();
         Assert.Equal((0, 10, "12.0 s  T12", "3.0 s  T3"), (exitCode, slowest.Count, slowest[0], slowest[^1]));
+    }
+
+    [Theory]
+    [InlineData(0, null, "without writing its report")]
+    [InlineData(0, 0, "ran no test")]
+    [InlineData(134, 1, "although no test failed")]
+    [InlineData(124, 1, "timed out")]
+    public void FailsASuiteThatEndedAbnormally(int exitCode, int? passed, string cause)
+    {
+        var test = new TestOutcome("T", Verdict.Passed, TimeSpan.Zero);
+        var reported = passed is { } count ? Enumerable.Repeat(test, count).ToList() : null;
+
+        Assert.Contains(cause, TestRunner.FindAbnormalEnd(new("P"), exitCode, reported), StringComparison.Ordinal);
     }
 
     private static (int ExitCode, string[] Lines) Summarize(IReadOnlyList<TestOutcome> outcomes)

@@ -34,7 +34,7 @@ public sealed class The_validator : IDisposable
     private static string Binaries => PostgresInstallation.BinDirectory;
 
     [Fact]
-    public async Task Names_the_directory_that_lacks_a_renamed_program() => Assert.Equal(
+    public async Task NamesTheBinDirectory_WhenARenamedProgramIsMissing() => Assert.Equal(
         [$"postgresql.bin_name.pg_ctl other does not contain 'other' in '{Binaries}'"],
         await ValidateAsync("postgresql: {bin_name: {pg_ctl: other}}"));
 

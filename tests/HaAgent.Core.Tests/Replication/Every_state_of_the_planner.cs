@@ -25,7 +25,7 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
 
     [Fact]
     [Slow]
-    public void Can_only_elect_who_has_every_commit_among_five_nodes() => Can_only_elect_who_has_every_commit(5);
+    public void ElectsOnlyNodesWithEveryCommit_WithFiveNodes() => Can_only_elect_who_has_every_commit(5);
 
     [Theory]
     [InlineData(2)]

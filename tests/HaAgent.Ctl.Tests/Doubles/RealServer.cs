@@ -24,7 +24,7 @@ public sealed class RealServer : SharedServer<ChildProcess>, IAsyncLifetime
 
     public Task WaitUntilReadyAsync()
     {
-        _ = Value; // throws if the server could not be started
+        Assert.False(Value.HasExited, "PostgreSQL has exited.");
         return Eventually.HoldsAsync("PostgreSQL accepts connections", Soon, IsReadyAsync);
     }
 

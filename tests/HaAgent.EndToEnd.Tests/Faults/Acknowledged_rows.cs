@@ -10,7 +10,7 @@ namespace HaAgent.EndToEnd.Tests.Faults;
 /// <summary>Three hosts, three members of etcd, a client that remembers what it was promised, and one fault of the leader after the other.</summary>
 public class Acknowledged_rows : ClusterTest, IAsyncLifetime
 {
-    /// <summary>How many faults: one with every test run, more with <c>./build.sh soak faults</c>. <c>COUNT,SEED</c>.</summary>
+    /// <summary>How many faults: one by default, more with <c>./build.sh soak faults</c>. <c>COUNT,SEED</c>.</summary>
     internal static readonly int[] Wanted = [.. (Environment.GetEnvironmentVariable("HAAGENT_FAULTS") is { Length: > 0 } given ? given : "1,4")
         .Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
 

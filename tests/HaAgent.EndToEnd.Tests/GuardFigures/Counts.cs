@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>How much of the campaign is run: few rounds with every test run, all of them with <c>./build.sh soak guard</c>.</summary>
+/// <summary>How much of the campaign is run: a few rounds by default, all of them with <c>./build.sh soak guard</c>.</summary>
 /// <param name="PastDeadline">Freezes and kills of the agent past the deadline, half of each.</param>
 /// <param name="UpToDeadline">Freezes up to a second before the deadline.</param>
 /// <param name="BusySeconds">How long the processors are busy and memory is short.</param>

@@ -15,12 +15,11 @@ public static class AgentBinaries
     private static readonly Lazy<string> AgentFile = new(() =>
         FromEnvironment("HAAGENT_BIN") is { } native ? ForServiceUser(native) : BuiltAgent);
 
-    private static readonly Lazy<string> BuiltAgentFile = new(() =>
-    {
-        ShareRuntime();
-        ReduceStartupCost();
-        return ForServiceUser(FindBuilt("src/HaAgent", "haagent"));
-    });
+    private static readonly Lazy<string> BuiltAgentFile = new(() => PrepareManaged("src/HaAgent", "haagent"));
+
+    private static readonly Lazy<string> DemoFile = new(() => PrepareManaged("tests/HaAgent.Demo", "HaAgent.Demo"));
+
+    private static readonly Lazy<string> RuntimeRoot = new(FindAccessibleRuntime);
 
     private static readonly Lazy<string> StartupHookFile = new(() =>
         ForServiceUser(FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll")));
@@ -46,14 +45,7 @@ public static class AgentBinaries
     public static string StartupHook => StartupHookFile.Value;
 
     /// <summary>The demo, from the ordinary build.</summary>
-    public static string Demo
-    {
-        get
-        {
-            _ = BuiltAgent; // makes the runtime accessible
-            return FindBuilt("tests/HaAgent.Demo", "HaAgent.Demo");
-        }
-    }
+    public static string Demo => DemoFile.Value;
 
     /// <summary>The directory with <c>HaAgent.sln</c> above the running program, or null.</summary>
     public static string? RepositoryFolder { get; } = FindRepository();
@@ -83,6 +75,20 @@ public static class AgentBinaries
         return File.Exists(file) ? file : throw new FileNotFoundException($"{file} does not exist. Build {project}.");
     }
 
+    /// <summary>Finds a managed program, and sets the variables that it inherits from this process.</summary>
+    private static string PrepareManaged(string project, string name)
+    {
+        Environment.SetEnvironmentVariable("DOTNET_ROOT", RuntimeRoot.Value);
+        Environment.SetEnvironmentVariable("DOTNET_ROOT_X64", RuntimeRoot.Value);
+
+        // The agent's project turns tiered compilation off. Turning it on, and optimizing only after 0x4000 calls,
+        // halves the CPU time of a short test.
+        Environment.SetEnvironmentVariable("DOTNET_TieredCompilation", "1");
+        Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", "4000");
+        Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
+        return ForServiceUser(FindBuilt(project, name));
+    }
+
     private static string ForServiceUser(string file)
     {
         if (IsAccessible(file))
@@ -99,29 +105,20 @@ public static class AgentBinaries
         return Path.Join(copy, Path.GetFileName(file));
     }
 
-    /// <summary>Points <c>DOTNET_ROOT</c> to a copy of the runtime if the service user cannot access it.</summary>
-    private static void ShareRuntime()
+    /// <summary>The .NET installation, or a copy of its runtime if the service user cannot access it.</summary>
+    private static string FindAccessibleRuntime()
     {
         // The runtime directory is ROOT/shared/Microsoft.NETCore.App/VERSION.
         var root = Path.GetFullPath("../../..", RuntimeEnvironment.GetRuntimeDirectory());
         if (IsAccessible(root))
         {
-            return;
+            return root;
         }
 
         var copy = Copies.Value.Subfolder("dotnet");
         using var cp = Process.Start("cp", ["-a", Path.Join(root, "host"), Path.Join(root, "shared"), copy]);
         cp.WaitForExit();
-        Environment.SetEnvironmentVariable("DOTNET_ROOT", copy);
-        Environment.SetEnvironmentVariable("DOTNET_ROOT_X64", copy);
-    }
-
-    /// <summary>Halves the CPU time that a managed agent spends on just-in-time compilation in a short test.</summary>
-    private static void ReduceStartupCost()
-    {
-        Environment.SetEnvironmentVariable("DOTNET_TieredCompilation", "1");
-        Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", "4000"); // hexadecimal
-        Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
+        return cp.ExitCode == 0 ? copy : throw new IOException($"Could not copy the .NET runtime to {copy}.");
     }
 
     private static bool IsAccessible(string path)

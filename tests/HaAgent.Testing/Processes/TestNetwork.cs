@@ -112,8 +112,8 @@ public sealed class TestNetwork : IAsyncDisposable
         }
     }
 
-    private static async Task IpAsync(params string[] words) =>
-        (await Command.RunAsync(InstalledPrograms.Ip, words, Soon).ConfigureAwait(false)).OrThrow();
+    private static async Task IpAsync(params string[] arguments) =>
+        (await Command.RunAsync(InstalledPrograms.Ip, arguments, Soon).ConfigureAwait(false)).OrThrow();
 
     private async Task AddAsync(string name)
     {
