@@ -72,7 +72,7 @@ public sealed class A_script : IDisposable
         Assert.True(result.Done, result.Detail);
         var daemon = Assert.Single(_folder.Lines);
         Assert.True(Directory.Exists($"/proc/{daemon}"));
-        Assert.True((await _script.RunAsync("it", ["kill", daemon], Long, Stop)).Done);
+        Assert.True((await _script.RunAsync("it", ScriptFolder.Shell($"kill {daemon}"), Long, Stop)).Done);
     }
 
     [Fact]
