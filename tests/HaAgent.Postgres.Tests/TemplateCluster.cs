@@ -20,10 +20,12 @@ public sealed class TemplateCluster : IDisposable
         return made.Options.DataDirectory;
     });
 
+    private readonly bool _startedAsRoot = ServiceUser.IsRoot;
+
     /// <summary>Runs before the first test, but after the test runner has opened its own files.</summary>
     public TemplateCluster()
     {
-        if (ServiceUser.IsRoot)
+        if (_startedAsRoot)
         {
             LoadAllLibraries();
             ServiceUser.Become();
@@ -37,6 +39,12 @@ public sealed class TemplateCluster : IDisposable
         if (Folder.IsValueCreated)
         {
             Directory.Delete(Folder.Value, recursive: true);
+        }
+
+        // The test runner returns to its original directory and writes its report, which may both require root.
+        if (_startedAsRoot)
+        {
+            ServiceUser.Revert();
         }
     }
 

@@ -54,13 +54,12 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
         Paths.DeleteDirectory(results);
         Directory.CreateDirectory(results);
 
-        // The report is written to the scope first, because a suite that starts as root may drop its privileges.
         await using var scope = new ProcessScope(suite.InMemory);
-        var report = Path.Join(scope.Directory, "results.xml");
+        var report = Path.Join(results, "results.xml");
         var invocation = CreateInvocation(suite, report, results);
         var exitCode = await scope.RunAsync(invocation, cancellation);
 
-        var reported = ReadReport(report, results);
+        var reported = ReadReport(report);
         List<TestOutcome> outcomes = [.. reported ?? []];
         if (FindAbnormalEnd(suite, exitCode, reported) is { } cause)
         {
@@ -92,11 +91,10 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
             Timeout = suite.Timeout,
         };
 
-    private static IReadOnlyList<TestOutcome>? ReadReport(string report, string results)
+    private static IReadOnlyList<TestOutcome>? ReadReport(string report)
     {
         try
         {
-            File.Copy(report, Path.Join(results, "results.xml"));
             return XunitReport.Parse(File.ReadAllText(report));
         }
         catch (Exception e) when (e is FileNotFoundException or XmlException)

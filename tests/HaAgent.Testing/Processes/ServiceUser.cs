@@ -43,18 +43,13 @@ public static partial class ServiceUser
         return path;
     }
 
-    /// <summary>Under root, changes all threads of the current process to this user, permanently.</summary>
+    /// <summary>Changes the current process from root to this user. Its children cannot become root again.</summary>
     public static void Become()
     {
-        if (!IsRoot)
-        {
-            return;
-        }
-
         var (name, uid, gid, home) = AccountForRoot.Value;
         Check(initgroups(name, gid), "initgroups");
         Check(setresgid(gid, gid, gid), "setresgid");
-        Check(setresuid(uid, uid, uid), "setresuid");
+        Check(setresuid(uid, uid, saved: 0), "setresuid");
 
         // A change of user makes root the owner of /proc/self, which the runtime and the tests read.
         Check(prctl(PrSetDumpable, 1, 0, 0, 0), "prctl");
@@ -63,6 +58,9 @@ public static partial class ServiceUser
         Environment.SetEnvironmentVariable("LOGNAME", name);
         Directory.SetCurrentDirectory("/");
     }
+
+    /// <summary>Restores root's privileges after <see cref="Become"/>.</summary>
+    public static void Revert() => Check(setresuid(0, 0, 0), "setresuid");
 
     private static Account? ReadAccount(string name) => File.ReadLines("/etc/passwd")
         .Select(line => line.Split(':'))
