@@ -8,8 +8,15 @@ public sealed class CtlRunner(AgentConfiguration configuration, string configura
     private readonly Dictionary<string, string?> _environment = new() { ["PGPASSWORD"] = configuration.SuperuserPassword };
 
     /// <summary>Runs a command; it may ask questions, which <paramref name="input"/> answers.</summary>
-    public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, string input = "") =>
-        Command.RunAsync(AgentBinaries.Ctl, ["-c", configurationFile, .. arguments], TimeSpan.FromSeconds(60), input, _environment);
+    /// <remarks>
+    /// Linux may divide CPU time between sessions. In a session of its own, the command gets as much as each server.
+    /// </remarks>
+    public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, string input = "") => Command.RunAsync(
+        "setsid",
+        [AgentBinaries.Ctl, "-c", configurationFile, .. arguments],
+        TimeSpan.FromSeconds(60),
+        input,
+        _environment);
 
     /// <summary>Starts a command that will be talked to, or interrupted.</summary>
     public Conversation Start(params string[] arguments) =>

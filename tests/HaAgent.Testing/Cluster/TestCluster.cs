@@ -9,6 +9,12 @@ namespace HaAgent.Testing.Cluster;
 /// <summary>A whole cluster on the loopback: etcd, agents with their PostgreSQL, HAProxy if wanted. Real programs, own ports, own folder.</summary>
 public sealed class TestCluster : IAsyncDisposable
 {
+    /// <summary>
+    /// Managed agents spend their first seconds on just-in-time compilation. If many clusters did that at once, the
+    /// programs of other tests would miss their timeouts. So only one such cluster starts for every two cores.
+    /// </summary>
+    private static readonly SemaphoreSlim ManagedStarts = new(Math.Max(1, Environment.ProcessorCount / 2));
+
     private readonly TempFolder _folder;
     private readonly ClusterOptions _options;
     private readonly List<AgentProcess> _nodes = [];
@@ -86,6 +92,25 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Starts every agent that does not run yet, and whatever else the options name.</summary>
     public async Task StartAgentsAsync(CancellationToken stop = default)
+    {
+        if (AgentBinaries.AreNative)
+        {
+            await BootstrapAsync(stop).ConfigureAwait(false);
+            return;
+        }
+
+        await ManagedStarts.WaitAsync(stop).ConfigureAwait(false);
+        try
+        {
+            await BootstrapAsync(stop).ConfigureAwait(false);
+        }
+        finally
+        {
+            ManagedStarts.Release();
+        }
+    }
+
+    private async Task BootstrapAsync(CancellationToken stop)
     {
         foreach (var node in _nodes.Where(n => !n.IsRunning))
         {
