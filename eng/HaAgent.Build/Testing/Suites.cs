@@ -30,8 +30,12 @@ internal static class Suites
     public static TestSuite EndToEnd { get; } = new("HaAgent.EndToEnd.Tests") { InMemory = true };
 
     /// <summary>Runs the programs as they are deployed: compiled to native code, with their data on a disk.</summary>
-    public static TestSuite NativeEndToEnd { get; } =
-        new(EndToEnd.Project) { Environment = NativePrograms.Environment, Timeout = TimeSpan.FromHours(1) };
+    public static TestSuite NativeEndToEnd { get; } = new(EndToEnd.Project)
+    {
+        Environment = NativePrograms.Environment,
+        PrintsMeasurements = true,
+        Timeout = TimeSpan.FromHours(1),
+    };
 
     /// <summary>The tests that depend on the etcd version: the DCS contract, TLS, users and leases.</summary>
     public static TestSuite EtcdCompatibility { get; } = Dcs.WithArguments(

@@ -73,7 +73,11 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
         }
 
         summary.Add(suite.Name, outcomes, stopwatch.Elapsed);
-        PrintMeasurements(results);
+        if (suite.PrintsMeasurements)
+        {
+            PrintMeasurements(results);
+        }
+
         if (outcomes.Any(outcome => outcome.Verdict == Verdict.Failed))
         {
             Console.WriteLine($"  The full output and the server logs are in {Paths.Relative(results)}.");

@@ -24,6 +24,9 @@ internal sealed record TestSuite(string Project)
     /// <summary>Whether a filter may match no test, because it is meant for another suite of the same run.</summary>
     public bool MayBeEmpty { get; init; }
 
+    /// <summary>Whether to print the figures that the tests measure. They are always in the results.</summary>
+    public bool PrintsMeasurements { get; init; }
+
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
 
     public TestSuite WithArguments(params IEnumerable<string> arguments) =>
