@@ -95,6 +95,7 @@ public class A_repository_of_pgBackRest
         repo1-path={a.Folder}/repository
         log-path={a.Folder}
         lock-path={a.Folder}
+        spool-path={a.Folder}/spool
 
         [demo]
         pg1-socket-path={a.Folder}

@@ -193,7 +193,9 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         section["data_dir"] = Path.Combine(folder, "lib", name);
         section["config_dir"] = Path.Combine(folder, "etc", $"{PostgresInstallation.Major}", name);
         section.Remove("pg_hba");
-        section["authentication"]!["superuser"]!.AsObject().Remove("password"); // peer
+
+        // pg_createcluster names the superuser after the operating system user, and configures peer authentication.
+        section["authentication"]!["superuser"] = new JsonObject { ["username"] = Environment.UserName };
         section["parameters"] = new JsonObject { ["fsync"] = "off" };
     };
 

@@ -114,7 +114,7 @@ public sealed class The_validator : IDisposable
     [InlineData("tags: {failover_priority: '1', clonefrom: 'true'}")]
     [InlineData("postgresql: {connect_address: '[2001:db8::1]:5432'}")]
     [InlineData("postgresql: {connect_address: '2001:db8::1:5432'}")]
-    [InlineData("haagent: {run_dir: /run/haagent-of-tomorrow}")]
+    [InlineData("haagent: {run_dir: /tmp/haagent-of-tomorrow}")]
     public async Task Takes_whatever_form_a_start_takes(string change) => Assert.Empty(await ValidateAsync(change));
 
     [Fact]
