@@ -27,7 +27,7 @@ internal static class CommandLine
             Filtered("etcd", "Test the etcd client with the etcd of Debian unstable.", suites.NewestEtcdAsync),
             Postgres(suites),
             Soak(suites),
-            WithArguments("mutants", "Check that the simulator detects the faults in eng/mutants.txt.", "name")
+            WithArguments("mutants", "Check that the simulator detects all mutants, or the named ones.", "name")
                 .Runs(result => suites.MutantsAsync(Values(result, "name"))),
             WithArguments("sim", "Simulate random histories (\"sim 2000\"), or replay one (\"sim --seed 42\").")
                 .Runs(result => programs.SimulateAsync(Values(result, "arguments"))),
@@ -91,7 +91,7 @@ internal static class CommandLine
         var soak = Verb("soak", "Run a long measurement on real clusters. The default is \"renewals\".")
             .Runs(_ => suites.SoakAsync(SoakSuites.Renewals));
         soak.Add(Fixed("renewals", "Lease renewals on an overloaded agent (10 minutes).", SoakSuites.Renewals));
-        soak.Add(Fixed("guard", "The figures of the lease guard (90 minutes).", SoakSuites.Guard));
+        soak.Add(Fixed("guard", "Fencing of frozen and killed agents (90 minutes).", SoakSuites.Guard));
         soak.Add(Seeded("faults", "Leader faults with synchronous replication. Needs root.", SoakSuites.Faults));
         soak.Add(Seeded("rejoins", "The time for a failed leader to rejoin. Needs root.", SoakSuites.Rejoins));
         soak.Add(Fixed("copies", "Creation of a 5 GB replica. Needs 25 GB in /tmp.", SoakSuites.ReplicaCreation));
@@ -103,7 +103,11 @@ internal static class CommandLine
 
         Command Seeded(string name, string description, Func<int, int, TestSuite> suite)
         {
-            var count = new Argument<int>("count") { DefaultValueFactory = _ => 20 };
+            var count = new Argument<int>("count")
+            {
+                Description = "The number of faults.",
+                DefaultValueFactory = _ => 20,
+            };
             var seed = new Argument<int?>("seed") { Description = "The default is random.", Arity = new(0, 1) };
             var command = Verb(name, description);
             command.Add(count);

@@ -63,6 +63,7 @@ internal sealed class TestServer : IAsyncDisposable
     public static async Task<TestServer> OpenAsync(
         string name = "a", Action<JsonObject>? change = null, JsonObject? dynamicConfig = null, string? folder = null, string? runDirectory = null)
     {
+        var binDirectory = PostgresInstallation.BinDirectory; // first, so that a skipped test leaves no directory
         var ownsFolder = folder is null;
         folder ??= NewFolder();
         var port = Ports.Lease();
@@ -72,7 +73,7 @@ internal sealed class TestServer : IAsyncDisposable
             {
                 ["listen"] = $"127.0.0.1:{port}",
                 ["data_dir"] = Path.Combine(folder, name),
-                ["bin_dir"] = PostgresInstallation.BinDirectory,
+                ["bin_dir"] = binDirectory,
                 ["pgpass"] = Path.Combine(folder, name + ".pgpass"),
                 ["use_unix_socket"] = true,
                 ["use_pg_rewind"] = true,

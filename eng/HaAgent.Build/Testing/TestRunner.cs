@@ -80,7 +80,8 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
 
         if (outcomes.Any(outcome => outcome.Verdict == Verdict.Failed))
         {
-            Console.WriteLine($"  The full output and the server logs are in {Paths.Relative(results)}.");
+            Console.WriteLine($"  The full output is in {Paths.Relative(results)}.");
+            Console.WriteLine("  To keep the data directories and all server logs, run with HAAGENT_TEST_KEEP=1.");
         }
 
         return outcomes.Count;

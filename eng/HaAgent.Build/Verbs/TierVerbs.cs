@@ -64,7 +64,7 @@ internal sealed class TierVerbs
 
     private void AddBuildSteps()
     {
-        Add("lint", after: [], () => Lint.CheckAsync(_cancellation));
+        Add("format-check", after: [], () => Lint.CheckAsync(_cancellation));
         Add("build", after: [], () => DotNet.BuildAsync(Paths.Solution, _cancellation));
     }
 

@@ -86,6 +86,9 @@ public static class AgentBinaries
         Environment.SetEnvironmentVariable("DOTNET_TieredCompilation", "1");
         Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", "4000");
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
+
+        // A process that is killed would leave its debugger pipes in /tmp.
+        Environment.SetEnvironmentVariable("DOTNET_EnableDiagnostics", "0");
         return ForServiceUser(FindBuilt(project, name));
     }
 
