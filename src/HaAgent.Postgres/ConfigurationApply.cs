@@ -48,7 +48,7 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
                 follow,
                 stop).ConfigureAwait(false);
             owed = Write(files) || plan.Force;
-            if (context.Postmaster.Process is not ServerProcess.Running)
+            if (!HasPostmaster())
             {
                 owed = false;
                 return new(true, false, [], "");
@@ -126,6 +126,15 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
         }
 
         return (null, null, silence);
+    }
+
+    /// <summary>Waits for a spawn in progress: that postmaster may have read the old files and needs a SIGHUP.</summary>
+    private bool HasPostmaster()
+    {
+        lock (context.SpawnGate)
+        {
+            return context.Postmaster.Process is ServerProcess.Running;
+        }
     }
 
     private bool Write(FilePlan files)

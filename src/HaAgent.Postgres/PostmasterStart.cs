@@ -168,8 +168,7 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
             return new(StartOutcome.TooLate, "the time to start had passed");
         }
 
-        var held = DetachedProcess.Start(setsid, program, environment, context.Options.PostmasterLog, context.Events);
-        if (held is null || !context.Postmaster.AdoptStarted(held))
+        if (!Spawn(setsid, program, environment))
         {
             return Failed($"the server ended at once: {log.Read()}");
         }
@@ -182,6 +181,17 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
         }
 
         return await WaitUntilReadyAsync(until, log.Read, stop).ConfigureAwait(false);
+    }
+
+    /// <returns>False if the postmaster exited before it could be held.</returns>
+    private bool Spawn(string setsid, List<string> program, Dictionary<string, string> environment)
+    {
+        lock (context.SpawnGate)
+        {
+            var log = context.Options.PostmasterLog;
+            var held = DetachedProcess.Start(setsid, program, environment, log, context.Events);
+            return held is not null && context.Postmaster.AdoptStarted(held);
+        }
     }
 
     /// <summary>Uses only what the postmaster writes into its pid file, and its end. Sends it no request.</summary>

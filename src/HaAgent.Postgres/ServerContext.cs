@@ -64,6 +64,12 @@ internal sealed class ServerContext : IDisposable
 
     public Postmaster Postmaster { get; }
 
+    /// <summary>
+    /// Held from the spawn of a postmaster until <see cref="Postmaster"/> knows it. In that interval the postmaster may
+    /// already have read its configuration, although no process is reported.
+    /// </summary>
+    public Lock SpawnGate { get; } = new();
+
     public PostgresConnections Connections { get; }
 
     public ServerBinary Binary { get; }
