@@ -135,6 +135,13 @@ internal sealed class GuardLoop(DeadlineWord word, ServerProcesses server, Boott
             return;
         }
 
+        // The identity is kept only for the orphans of a dead postmaster. After them the inode may be reused, or
+        // another server may be started in a directory that was moved away.
+        if (server.Identity != default && (server.Postmaster() != 0 || server.IsEmpty()))
+        {
+            server.Identity = default;
+        }
+
         _postmaster = server.Postmaster();
         _postmasterStart = _postmaster == 0 ? 0 : Proc.StartTicks(_postmaster);
         if (_postmaster != 0 && server.Identify(_postmaster))

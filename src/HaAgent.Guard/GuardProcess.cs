@@ -38,8 +38,9 @@ public sealed class GuardProcess : IDisposable
     }
 
     /// <summary>Ends every other guard of a word with this name, such as one that watches a file which was replaced.</summary>
+    /// <param name="dataDirectory">A guard for which this path names another directory is left alone.</param>
     /// <returns>The pids.</returns>
-    public static IReadOnlyList<int> EndOthers(int own, string wordFile)
+    public static IReadOnlyList<int> EndOthers(int own, string wordFile, string dataDirectory)
     {
         var name = '/' + Path.GetFileName(wordFile);
         var ended = new List<int>();
@@ -53,7 +54,7 @@ public sealed class GuardProcess : IDisposable
 
             using var handle = PidFd.TryOpen(pid);
             if (handle is not null && IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
-                && handle.Send(PidFd.SigKill))
+                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory) && handle.Send(PidFd.SigKill))
             {
                 ended.Add(pid);
             }

@@ -102,15 +102,29 @@ internal static unsafe partial class Proc
         return !state.IsEmpty && state[0] == (byte)'D';
     }
 
-    /// <summary>Device and inode of where a process works; zeros when it is gone. From memory: the disk is not asked.</summary>
-    public static (long Device, long Inode) WorkingDirectory(int pid)
+    /// <summary>Device and inode behind a link of a process, such as <c>cwd</c>; zeros when it is gone.</summary>
+    public static (long Device, long Inode) Identity(int pid, ReadOnlySpan<byte> name)
+    {
+        var path = stackalloc byte[PathRoom];
+        PathOf(pid, name, path);
+        return Identity(path);
+    }
+
+    /// <summary>Device and inode of a path; zeros if it does not exist. The lookup may have to read the disk.</summary>
+    public static (long Device, long Inode) Identity(ReadOnlySpan<byte> path)
+    {
+        var terminated = stackalloc byte[path.Length + 1];
+        path.CopyTo(new Span<byte>(terminated, path.Length));
+        terminated[path.Length] = 0;
+        return Identity(terminated);
+    }
+
+    private static (long Device, long Inode) Identity(byte* path)
     {
         // struct statx is the same on every architecture: stx_ino at 32, stx_dev_major and _minor at 136 and 140.
         const int CurrentDirectory = -100;
         const int DoNotSynchronize = 0x4000;
         const uint InodeWanted = 0x100;
-        var path = stackalloc byte[PathRoom];
-        PathOf(pid, "cwd"u8, path);
         var found = stackalloc byte[256];
         return StatX(CurrentDirectory, path, DoNotSynchronize, InodeWanted, found) == 0
             ? (((long)*(uint*)(found + 136) << 32) | *(uint*)(found + 140), *(long*)(found + 32))

@@ -6,6 +6,7 @@ namespace HaAgent.Guard;
 /// <summary>The PostgreSQL processes of one data directory. It finds them through <c>/proc</c> only, and ends them by signals only.</summary>
 /// <remarks>
 /// <para>
+/// <see cref="DirectoryMatch"/> decides which processes belong to the directory.
 /// Nothing here reads the data directory. <c>/proc/PID/cwd</c> comes from the kernel's memory, so it works while the disk hangs, and a reused
 /// pid cannot be mistaken for the old process. All PostgreSQL processes work in their data directory. Archive commands do so too, but they are
 /// not called postgres and are left alone. So is a single-user server.
@@ -82,18 +83,19 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     }
 
     /// <summary>Whether the process works in the data directory and is a PostgreSQL server, but not a single-user one.</summary>
-    public bool IsMember(int pid) => WorksHere(pid) && PostgresProcess.IsServer(pid, Link) && !PostgresProcess.IsSingleUser(pid);
+    public bool IsMember(int pid) =>
+        DirectoryMatch.IsServerIn(pid, _directories, Identity) && !PostgresProcess.IsSingleUser(pid);
 
     /// <summary>The postmaster; 0 when there is none, or when it is gone and has left other processes.</summary>
     public int Postmaster() => PostgresProcess.PostmasterOf(Scan());
 
     /// <summary>The data directory itself, even if it was moved. Known after its server was seen once.</summary>
-    internal (long Device, long Inode) Identity { get; set; }
+    public (long Device, long Inode) Identity { get; set; }
 
     /// <summary>Finds <see cref="Identity"/> from the folder in which a process works. False when that is not possible.</summary>
     internal bool Identify(int pid)
     {
-        var found = Proc.WorkingDirectory(pid);
+        var found = DirectoryMatch.WorkingDirectory(pid);
         if (found == default)
         {
             return false;
@@ -163,6 +165,7 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         var self = Environment.ProcessId;
         _ = (PostgresProcess.IsServer(self, Link), PostgresProcess.IsSingleUser(self), Proc.StandsStill(self));
         _ = PostgresProcess.PostmasterOf([self, self]);
+        DirectoryMatch.Rehearse(self);
         _ = Identify(self);
         Identity = default;
         var held = PidFd.Open(self);
@@ -244,25 +247,6 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         var sent = IsMember(pid) && _mayKill?.Invoke() != false && PidFd.Send(held, signal);
         _ = Close(held);
         return sent;
-    }
-
-    private bool WorksHere(int pid)
-    {
-        if (Identity != default && Proc.WorkingDirectory(pid) == Identity)
-        {
-            return true;
-        }
-
-        var cwd = Proc.Path(pid, "cwd"u8, Link);
-        foreach (var directory in _directories)
-        {
-            if (cwd.SequenceEqual(directory))
-            {
-                return true;
-            }
-        }
-
-        return false;
     }
 
     /// <summary>getdents64(2), for which glibc before 2.30 has no wrapper.</summary>

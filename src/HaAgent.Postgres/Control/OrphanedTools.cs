@@ -61,7 +61,8 @@ internal static class OrphanedTools
         {
             if (int.TryParse(Path.GetFileName(folder), out var pid) && Words(folder, "cmdline") is [var program, .. var words]
                 && ((Names.Contains(Path.GetFileName(program)) && words.Any(word => NamesIt(word, dataDirectory)))
-                    || Words(folder, "environ").Contains($"{Mark}={dataDirectory}")))
+                    || Words(folder, "environ").Contains($"{Mark}={dataDirectory}"))
+                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory))
             {
                 found.Add((pid, Path.GetFileName(program)));
             }

@@ -60,9 +60,10 @@ internal sealed class Postmaster : IDisposable
     /// </summary>
     public void AdoptByScan()
     {
-        if (ProcScan.PostmasterOf(ProcScan.MembersOf(_directories)) is { } found)
+        if (ProcScan.PostmasterOf(Members()) is { } found)
         {
             TryHold(found.Pid, singleUser: false, startedAt: null);
+            IdentifyDirectory();
         }
     }
 
@@ -93,6 +94,8 @@ internal sealed class Postmaster : IDisposable
         {
             TryHold(file.Pid, file.IsSingleUser, file.StartedAt);
         }
+
+        IdentifyDirectory();
     }
 
     /// <summary>Holds a process that was just started; false when this directory has another server.</summary>
@@ -112,7 +115,7 @@ internal sealed class Postmaster : IDisposable
     public bool IsTakenByAnother(int pid)
     {
         using var handle = PidFd.TryOpen(pid);
-        return handle is not null && !ProcScan.IsMember(pid, _directories);
+        return handle is not null && !IsMember(pid);
     }
 
     /// <summary>False when there is no postmaster. A single-user process is never signalled.</summary>
@@ -123,7 +126,7 @@ internal sealed class Postmaster : IDisposable
     public void Kill()
     {
         Interlocked.Increment(ref _kills);
-        using var processes = new ServerProcesses(_directories);
+        using var processes = new ServerProcesses(_directories) { Identity = _state.Directory };
         processes.Kill();
     }
 
@@ -138,7 +141,7 @@ internal sealed class Postmaster : IDisposable
         }
 
         // Processes of a killed postmaster may still finish their work: look for them by their directory.
-        return ProcScan.MembersOf(_directories).Exists(member => BackendTitle.IsClient(member.Title, clusterName));
+        return Members().Exists(member => BackendTitle.IsClient(member.Title, clusterName));
     }
 
     /// <summary>Titles of the postmaster's processes; none when there is no postmaster.</summary>
@@ -155,6 +158,30 @@ internal sealed class Postmaster : IDisposable
         lock (_gate)
         {
             _state.Held?.Dispose();
+        }
+    }
+
+    private List<ProcEntry> Members() => ProcScan.MembersOf(_directories, _state.Directory);
+
+    private bool IsMember(int pid) => ProcScan.IsMember(pid, _directories, _state.Directory);
+
+    /// <summary>Records where the held postmaster works, so that a rename does not hide its processes.</summary>
+    /// <remarks>A postmaster that was just spawned has not entered the directory yet; a later call records it.</remarks>
+    private void IdentifyDirectory()
+    {
+        var state = _state;
+        if (state.Held is not { } held || state.Directory != default || !IsMember(held.Pid))
+        {
+            return;
+        }
+
+        var directory = DirectoryMatch.WorkingDirectory(held.Pid);
+        lock (_gate)
+        {
+            if (ReferenceEquals(_state, state))
+            {
+                _state = state with { Directory = directory };
+            }
         }
     }
 
@@ -186,7 +213,7 @@ internal sealed class Postmaster : IDisposable
     private bool IsServer(int pid, bool singleUser, long? startedAt)
     {
         const double Tolerance = 3;
-        if (!ProcScan.IsMember(pid, _directories) || new ProcEntry(pid, 0, ProcScan.TitleOf(pid)).IsChild)
+        if (!IsMember(pid) || new ProcEntry(pid, 0, ProcScan.TitleOf(pid)).IsChild)
         {
             return false;
         }
@@ -194,7 +221,7 @@ internal sealed class Postmaster : IDisposable
         return singleUser
             || (startedAt is { } written && ProcScan.StartTime(pid) is { } started
                 && Math.Abs(started - written) <= Tolerance)
-            || ProcScan.PostmasterOf(ProcScan.MembersOf(_directories))?.Pid == pid;
+            || ProcScan.PostmasterOf(Members())?.Pid == pid;
     }
 
     private bool Hold(HeldProcess held, ServerProcess process)
@@ -257,8 +284,8 @@ internal sealed class Postmaster : IDisposable
     /// <returns>How many there were.</returns>
     private int EndOrphans()
     {
-        var orphans = ProcScan.MembersOf(_directories).FindAll(member =>
-            !ProcScan.IsMember(member.ParentPid, _directories) && (member.IsChild || ProcScan.IsFork(member.Pid)));
+        var orphans = Members().FindAll(member =>
+            !IsMember(member.ParentPid) && (member.IsChild || ProcScan.IsFork(member.Pid)));
         orphans.ForEach(End);
         return orphans.Count;
     }
@@ -266,11 +293,12 @@ internal sealed class Postmaster : IDisposable
     private void End(ProcEntry orphan)
     {
         using var handle = PidFd.TryOpen(orphan.Pid);
-        if (handle is not null && ProcScan.IsMember(orphan.Pid, _directories))
+        if (handle is not null && IsMember(orphan.Pid))
         {
             handle.Send(PidFd.SigKill);
         }
     }
 
-    private sealed record State(ServerProcess Process, HeldProcess? Held, Task Ended);
+    /// <param name="Directory">Device and inode of the held postmaster's working directory; zeros if unknown.</param>
+    private sealed record State(ServerProcess Process, HeldProcess? Held, Task Ended, (long, long) Directory = default);
 }

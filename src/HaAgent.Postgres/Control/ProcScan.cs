@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
+using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Control;
 
@@ -29,12 +30,14 @@ internal static partial class ProcScan
     /// <summary>
     /// The PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical paths).
     /// </summary>
-    public static List<ProcEntry> MembersOf(IReadOnlyCollection<string> directories)
+    /// <param name="known">See <see cref="DirectoryMatch.IsServerIn"/>.</param>
+    public static List<ProcEntry> MembersOf(IReadOnlyCollection<string> directories, (long, long) known = default)
     {
         var found = new List<ProcEntry>();
+        var paths = Utf8(directories);
         foreach (var pid in Pids())
         {
-            if (IsMember(pid, directories))
+            if (DirectoryMatch.IsServerIn(pid, paths, known))
             {
                 // Match at an argument boundary: a path may contain " --single".
                 var commandLine = ReadSmall(pid, "cmdline");
@@ -47,8 +50,8 @@ internal static partial class ProcScan
     }
 
     /// <summary>Whether the process works in one of the directories and is a PostgreSQL program.</summary>
-    public static bool IsMember(int pid, IReadOnlyCollection<string> directories) =>
-        WorkingDirectory(pid) is { } cwd && directories.Contains(cwd) && IsPostgres(pid);
+    public static bool IsMember(int pid, IReadOnlyCollection<string> directories, (long, long) known = default) =>
+        DirectoryMatch.IsServerIn(pid, Utf8(directories), known);
 
     /// <summary>The postmaster among <paramref name="members"/>; null when there is none.</summary>
     public static ProcEntry? PostmasterOf(List<ProcEntry> members)
@@ -154,6 +157,8 @@ internal static partial class ProcScan
         var name = executable.EndsWith(Deleted, StringComparison.Ordinal) ? executable[..^Deleted.Length] : executable;
         return name[(name.LastIndexOf('/') + 1)..] is "postgres" or "postmaster";
     }
+
+    private static byte[][] Utf8(IEnumerable<string> paths) => [.. paths.Select(Encoding.UTF8.GetBytes)];
 
     private static string TitleFrom(byte[] commandLine) =>
         Encoding.UTF8.GetString(commandLine).Replace('\0', ' ').TrimEnd();

@@ -51,7 +51,17 @@ internal static class SocketLocks
 
     /// <summary>Its first line holds the postmaster's number, the second its data directory.</summary>
     /// <param name="own">Names of a data directory that has no server now.</param>
-    private static bool IsStale(string[] lines, string[] own) =>
-        lines.Length >= 2 && int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var pid)
-        && (own.Contains(lines[1]) || !ProcScan.IsPostgres(Math.Abs(pid)));
+    private static bool IsStale(string[] lines, string[] own)
+    {
+        if (lines.Length < 2
+            || !int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var signed))
+        {
+            return false;
+        }
+
+        // A running server in another mount namespace may have the same path for its own data directory.
+        var pid = Math.Abs(signed);
+        var isForeignServer = own.Contains(ProcScan.WorkingDirectory(pid)) && !ProcScan.IsMember(pid, own);
+        return !ProcScan.IsPostgres(pid) || (own.Contains(lines[1]) && !isForeignServer);
+    }
 }

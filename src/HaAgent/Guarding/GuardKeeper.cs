@@ -1,3 +1,4 @@
+using System.Text;
 using HaAgent.Core.Model;
 using HaAgent.Guard;
 
@@ -117,6 +118,8 @@ internal sealed class GuardKeeper : IDisposable
         guard?.Dispose();
     }
 
+    private string DataDirectory => Encoding.UTF8.GetString(_word.DataDirectory());
+
     private GuardProcess? Adopt()
     {
         if (GuardProcess.TryHold(_word.GuardPid, _word.Path) is not { } found)
@@ -124,7 +127,9 @@ internal sealed class GuardKeeper : IDisposable
             return null;
         }
 
-        if (_word.GuardVersion == DeadlineWord.ProtocolVersion && Looks(since: Now - LookedWithin))
+        // A guard from an earlier mount namespace may have another directory at this path, and would miss the server.
+        var seesOurDirectory = DirectoryMatch.SeesSameDirectory(found.Pid, DataDirectory);
+        if (seesOurDirectory && _word.GuardVersion == DeadlineWord.ProtocolVersion && Looks(since: Now - LookedWithin))
         {
             GuardLog.Adopted(_log, found.Pid);
             return found;
@@ -198,7 +203,7 @@ internal sealed class GuardKeeper : IDisposable
 
     private void EndOthers(GuardProcess guard)
     {
-        foreach (var other in GuardProcess.EndOthers(guard.Pid, _word.Path))
+        foreach (var other in GuardProcess.EndOthers(guard.Pid, _word.Path, DataDirectory))
         {
             GuardLog.OtherEnded(_log, other);
         }

@@ -72,7 +72,8 @@ public sealed class AgentProcess : IAsyncDisposable
     }
 
     /// <param name="environment">Added to the agent's environment.</param>
-    public void Start(IReadOnlyDictionary<string, string?>? environment = null)
+    /// <param name="wrapper">See <see cref="ChildProcessSpec.Wrapper"/>.</param>
+    public void Start(IReadOnlyDictionary<string, string?>? environment = null, IReadOnlyList<string>? wrapper = null)
     {
         if (IsRunning)
         {
@@ -86,6 +87,7 @@ public sealed class AgentProcess : IAsyncDisposable
             OutputPipe = _hold?.LogPipe,
             WorkingFolder = Folder,
             Host = Configuration.Host,
+            Wrapper = wrapper ?? [],
             Environment = new Dictionary<string, string?>(_hold?.Environment ?? environment ?? new Dictionary<string, string?>())
             {
                 ["RUNTIME_DIRECTORY"] = Configuration.RunFolder,

@@ -19,6 +19,9 @@ public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Argu
     /// <summary>It runs there; null: on this machine itself.</summary>
     public TestHost? Host { get; init; }
 
+    /// <summary>A command that runs before privileges are dropped and then executes its remaining arguments.</summary>
+    public IReadOnlyList<string> Wrapper { get; init; } = [];
+
     /// <summary>Run as <see cref="ServiceUser"/>.</summary>
     public bool Unprivileged { get; init; } = true;
 }
@@ -55,7 +58,8 @@ public sealed class ChildProcess : IAsyncDisposable
             UseShellExecute = false,
             WorkingDirectory = spec.WorkingFolder ?? "/",
         };
-        foreach (var word in (spec.Host?.CommandPrefix ?? []).Concat(spec.Unprivileged ? ServiceUser.CommandPrefix : []))
+        var privileged = (spec.Host?.CommandPrefix ?? []).Concat(spec.Wrapper);
+        foreach (var word in privileged.Concat(spec.Unprivileged ? ServiceUser.CommandPrefix : []))
         {
             start.ArgumentList.Add(word);
         }
