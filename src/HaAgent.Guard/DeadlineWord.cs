@@ -14,7 +14,8 @@ namespace HaAgent.Guard;
 /// <para>Little-endian. 0: magic, 8 bytes. 8: protocol version, 4. 16: boot id, 16. 32: SHA-256 of the data
 /// directory's path, 32. 64: lease id, 8. 72: margin in nanoseconds, 8. 80: device, 8. 88: inode, 8. 96: the agent's
 /// pid, 8, and 104: its start time, 8. 112: the guard's pid, 4, 116: its version, 4, and 120: when it last looked, in
-/// nanoseconds, 8. 128: <b>the word</b>, 8. 136: the pid of an agent that wakes its guard, 8. 512: length of the data directory's path, 4, and its bytes.</para>
+/// nanoseconds, 8. 128: <b>the word</b>, 8. 136: the pid of an agent that wakes its guard, 8.
+/// 144: the lease of the member key, 8. 512: length of the data directory's path, 4, and its bytes.</para>
 /// <para>
 /// The word: 0 disarmed; -1 fired; else the deadline in nanoseconds of CLOCK_BOOTTIME. It is changed only by compare-and-swap. So the agent can
 /// never extend a deadline after the guard has acted on it, and the guard never acts on a deadline that was just extended. Magic, boot id, guard
@@ -47,6 +48,7 @@ public sealed unsafe class DeadlineWord : IDisposable
     private const int GuardPidOffset = 112;
     private const int GuardLookOffset = 120;
     private const int KnocksOffset = 136;
+    private const int MemberLeaseOffset = 144;
     private const int PathOffset = 512;
 
     private readonly SafeFileHandle _handle;
@@ -78,6 +80,10 @@ public sealed unsafe class DeadlineWord : IDisposable
 
     /// <summary>Device and inode of the data directory; zeros while not known.</summary>
     public (long Device, long Inode) Identity => (Volatile.Read(ref At(DeviceOffset)), Volatile.Read(ref At(InodeOffset)));
+
+    /// <summary>The leases last recorded for the leader key and the member key; 0 where none was.</summary>
+    public (long Leader, long Member) Leases =>
+        (Volatile.Read(ref At(LeaseIdOffset)), Volatile.Read(ref At(MemberLeaseOffset)));
 
     /// <summary>The agent that keeps the word, and when it started (clock ticks since boot); zeros without one.</summary>
     public (int Pid, long StartTicks) Agent
@@ -193,6 +199,9 @@ public sealed unsafe class DeadlineWord : IDisposable
     /// <summary>After a firing, once no process of the data directory is left.</summary>
     public void Reset() => WordRules.Reset(ref At(WordOffset));
 
+    /// <summary>Lets the next agent of this data directory recognise the member key as its own.</summary>
+    public void RecordMemberLease(long leaseId) => Volatile.Write(ref At(MemberLeaseOffset), leaseId);
+
     /// <summary>Adds another way to recognise the data directory, once a disk could be asked.</summary>
     public void Identify(long device, long inode)
     {
@@ -283,6 +292,7 @@ public sealed unsafe class DeadlineWord : IDisposable
             // Disarm first, so that nobody reads another agent's deadline under our header.
             Interlocked.Exchange(ref At(WordOffset), WordRules.Disarmed);
             new Span<byte>(_bytes + LeaseIdOffset, WordOffset - LeaseIdOffset).Clear();
+            RecordMemberLease(0);
         }
 
         WritePath(dataDirectory);

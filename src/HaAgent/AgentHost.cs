@@ -9,6 +9,7 @@ using HaAgent.Dcs.Etcd;
 using HaAgent.Guard;
 using HaAgent.Guarding;
 using HaAgent.Logging;
+using HaAgent.Naming;
 using HaAgent.Postgres;
 using HaAgent.Rest;
 using HaAgent.Runtime;
@@ -68,6 +69,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         _dcs = EtcdDcs.Start(
             options.Etcd, Timing(_settings.Current), Clock, new Random(_random.Next()),
             log.CreateLogger("HaAgent.Dcs"));
+        _dcs.WritingMemberKey += _guard.RecordMemberLease;
         _peers = new(Clock, log, options.Ctl);
         _scripts = new(Clock, log.CreateLogger("HaAgent.Scripts"));
         _rest = new(
@@ -101,7 +103,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         {
             // A server that runs already may be a primary whose lease is running out. So the loop must start at once, whether the store answers
             // or not. Only a node without a server, and without a deadline, can wait.
-            var name = new NameCheck(_dcs, isUnclear => _dcs.IsNameUnclear = isUnclear, _peers, _identity, Clock, _logger);
+            var name = new NameCheck(_dcs, _dcs, _peers, DescribeNode(), Clock, _logger);
             var oldStore = new OldStoreGate(_dcs, _options.Etcd, _guard.Predecessor is not null || await _postgres.WasStartedByAnAgentAsync(), Status, Clock, _logger);
             if (_postgres.Latest.IsRunning)
             {
@@ -115,7 +117,8 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
 
             var refusedWith = _postgres.Latest.IsRunning
                 ? null
-                : await new Joining(_dcs, oldStore, _postgres, name, Status, Clock, _logger).RefusedWithAsync(_stop.Token);
+                : await new Joining(_dcs, oldStore, _postgres, name, Status, Clock, _logger)
+                    .RefusedWithAsync(_rest, _stop.Token);
             return refusedWith ?? await RunLoopAsync(name);
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -153,6 +156,16 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
     }
 
     void ISettingsUser.ReloadEnds() => Status.ReloadEnds();
+
+    private LocalNode DescribeNode() => new(
+        _identity,
+        new ListenAddress(_options.Rest.ListenHost, _options.Rest.ListenPort),
+        new ListenAddress(_options.Postgres.ListenAddresses, _options.Postgres.Port))
+    {
+        RecordedLeases = _guard.PredecessorLeases,
+        IsApiListening = () => _rest.IsListening,
+        IsServerRunning = () => _postgres.Latest.IsRunning,
+    };
 
     private async Task<int> RunLoopAsync(NameCheck name)
     {

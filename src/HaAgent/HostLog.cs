@@ -37,6 +37,11 @@ internal static partial class HostLog
         Message = "Can't start; there is already a node named '{Name}' running at {Url}. Give this one a name of its own (name in its configuration)")]
     public static partial void NameTaken(ILogger logger, string name, string url);
 
+    [LoggerMessage(EventId = 6910, Level = LogLevel.Warning,
+        Message = "The DCS has keys of a member named '{Name}' at {Url}, and nothing shows that they are this node's. "
+            + "Leaving them alone: this agent joins if their lease expires, and exits if another agent renews it")]
+    public static partial void NameUndecided(ILogger logger, string name, string url);
+
     [LoggerMessage(EventId = 6220, Level = LogLevel.Error,
         Message = "The members '{Other}' and '{Name}' would use one replication slot, {Slot}: only one of them can stream. Give one a name that differs in more than "
             + "capitals, dots and dashes")]

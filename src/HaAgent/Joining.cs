@@ -2,6 +2,7 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Dcs.Etcd;
+using HaAgent.Rest;
 using HaAgent.Systemd;
 
 namespace HaAgent;
@@ -14,11 +15,13 @@ internal sealed class Joining(
     TimeProvider clock, ILogger logger)
 {
     private static readonly TimeSpan StorePatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ServerPollInterval = TimeSpan.FromSeconds(1);
 
+    /// <param name="rest">Started early if the name check needs it.</param>
     /// <returns>Null: it may. Otherwise the exit code of the process.</returns>
     /// <exception cref="ConfigurationException">The store does not let this agent in.</exception>
     /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
-    public async Task<int?> RefusedWithAsync(CancellationToken stop)
+    public async Task<int?> RefusedWithAsync(RestService rest, CancellationToken stop)
     {
         var cluster = await WaitForStoreAsync(stop);
         while (cluster is not null && oldStore.IsNeeded && !await oldStore.IsOpenAsync(cluster, stop))
@@ -29,11 +32,38 @@ internal sealed class Joining(
 
         if (cluster is null)
         {
+            var isTaken = name.IsTakenBesideServerAsync(stop);
             await oldStore.PassBesideServerAsync(stop);
-            return null;
+            return await isTaken ? 1 : null;
         }
 
-        return await name.IsTakenAsync(cluster, stop) ? 1 : null;
+        return await IsNameTakenAsync(rest, stop) ? 1 : null;
+    }
+
+    /// <returns>False also if a server starts meanwhile: it needs the loop, which gets the answer later.</returns>
+    private async Task<bool> IsNameTakenAsync(RestService rest, CancellationToken stop)
+    {
+        var isTaken = name.IsTakenAsync(stop);
+        if (await Task.WhenAny(isTaken, name.Undecided) != isTaken)
+        {
+            // Behind NAT or a proxy, only an answer from this process shows that the published address is its own.
+            await rest.StartAsync(stop);
+        }
+
+        while (!isTaken.IsCompleted)
+        {
+            stop.ThrowIfCancellationRequested();
+            if (postgres.Latest.IsRunning)
+            {
+                return false;
+            }
+
+            postgres.ProbeSoon();
+            service.TurnCompleted("checking whether another agent has this member's name", StorePatience);
+            await Task.WhenAny(isTaken, Task.Delay(ServerPollInterval, clock, stop));
+        }
+
+        return await isTaken;
     }
 
     /// <summary>

@@ -61,6 +61,30 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     }
 
     [Fact]
+    public async Task LeavesLockAlone_WhenAgentWithSameNameAppearsAfterNameCheck()
+    {
+        await using var copy = await TestAgent.StartReadyAsync("a", _etcd.Hosts);
+        copy.Dcs.Inherit([]);
+        await copy.WriteMemberAsync("{}");
+
+        Assert.Equal(LeaseOutcome.Unknown, (await copy.RenewAsync()).Outcome);
+        Assert.Equal(WriteOutcome.Refused, await copy.ReleaseAsync());
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+    }
+
+    [Fact]
+    public async Task DoesNotAcquireFreeLock_WhileNameIsUnclear()
+    {
+        await _agent.ReleaseAsync();
+        _witness.Dcs.IsNameUnclear = true;
+
+        Assert.Equal(LeaseOutcome.Unknown, (await _witness.AcquireAsync()).Outcome);
+
+        _witness.Dcs.Inherit([]);
+        Assert.Equal(LeaseOutcome.Held, (await _witness.AcquireAsync()).Outcome);
+    }
+
+    [Fact]
     public async Task Who_empties_the_store_is_noticed_although_it_has_the_same_name_and_counts_from_the_beginning()
     {
         for (var i = 0; i < 20; i++)

@@ -13,7 +13,7 @@ namespace HaAgent.Dcs.Etcd;
 /// docs/adr/0016 says which part of the connection is ours and which is a library's. The spec of the DCS layout, sections 1 to 4, defines the
 /// rest.
 /// </remarks>
-public sealed class EtcdDcs : IDcs
+public sealed class EtcdDcs : IDcs, INameLeases
 {
     private readonly EtcdOptions _options;
     private readonly EtcdClient _client;
@@ -45,6 +45,9 @@ public sealed class EtcdDcs : IDcs
     }
 
     public event Action<DcsChange>? Changed;
+
+    /// <summary>Raised with the lease's id before this process attaches its member key to it. Must not block.</summary>
+    public event Action<long>? WritingMemberKey;
 
     public DcsReading Latest => _watch.Latest;
 
@@ -135,6 +138,20 @@ public sealed class EtcdDcs : IDcs
             : said;
     }
 
+    public void Inherit(IEnumerable<long> leases) => _leader.Inherit(leases);
+
+    public async Task<LeaseTimeToLive?> ReadTimeToLiveAsync(long lease, Instant notAfter, CancellationToken stop)
+    {
+        var request = new LeaseTimeToLiveRequest { ID = lease };
+        var reply = await _connection.RunAsync(
+            EtcdPath.Bulk,
+            EtcdEffort.UntilDeadline,
+            attempt => _connection.CallAsync(EtcdPath.Bulk, EtcdMethods.LeaseTimeToLive, request, attempt, stop),
+            notAfter,
+            stop);
+        return reply.Message is { } answer ? new(TimeSpan.FromSeconds(answer.TTL), answer.Header.RaftTerm) : null;
+    }
+
     public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) => _leader.AcquireAsync(notAfter, stop);
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) => _leader.TakeAsync(notAfter, stop);
@@ -160,6 +177,7 @@ public sealed class EtcdDcs : IDcs
             return WriteOutcome.Written;
         }
 
+        WritingMemberKey?.Invoke(lease.Id);
         using var own = _cache.BeginOwn(name, json);
         var write = await _client.TransactAsync(
             EtcdPath.Bulk,

@@ -32,6 +32,9 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
     private volatile bool _isNameUnclear;
 
+    /// <summary>The leases of earlier agents of this node; null if the name was not checked.</summary>
+    private volatile long[]? _inherited;
+
     private volatile LeaderTerm? _term;
 
     /// <summary>The leader key as this process last found it in its own hands; null: it does not hold it, as far as it knows.</summary>
@@ -45,6 +48,13 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
     {
         get => _isNameUnclear;
         set => _isNameUnclear = value;
+    }
+
+    /// <inheritdoc cref="INameLeases.Inherit"/>
+    public void Inherit(IEnumerable<long> leases)
+    {
+        _inherited = [.. leases];
+        _isNameUnclear = false;
     }
 
     public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop)
@@ -116,7 +126,12 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
     private bool IsOurs([NotNullWhen(true)] StoredKey? key) => key?.Value == self.Value;
 
     /// <summary>Whether a key with the own name is bound to the lease of another agent, or may be.</summary>
-    private bool MayBeNamesakes(StoredKey key) => key.Lease != 0 && !_ownLeases.Contains(key.Lease) && (_hasHeld || IsNameUnclear);
+    private bool MayBeNamesakes(StoredKey key) =>
+        key.Lease != 0 && !_ownLeases.Contains(key.Lease) && (_hasHeld || IsNameUnclear || IsOfLaterAgent(key.Lease));
+
+    /// <summary>Two agents that start at the same time both pass the name check, because neither has a key yet.</summary>
+    private bool IsOfLaterAgent(long leaseId) =>
+        _inherited is { } inherited && !inherited.Contains(leaseId) && cache.HasHeldMemberKey(leaseId);
 
     private async Task<LeaseAnswer> RunAsync(
         Func<EtcdAttempt, Task<GrpcReply<LeaseAnswer>>> attempt, Instant notAfter, CancellationToken stop)
@@ -198,6 +213,11 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
     private async Task<GrpcReply<LeaseAnswer>> PutAsync(
         LeaseState current, Func<long, TxnRequest> transaction, EtcdAttempt attempt, CancellationToken stop)
     {
+        if (IsNameUnclear)
+        {
+            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.Unknown("another agent may have the same name"));
+        }
+
         _ownLeases.Add(current.Id);
         var reply = await _connection
             .CallAsync(EtcdPath.Lease, EtcdMethods.Txn, transaction(current.Id), attempt, stop);

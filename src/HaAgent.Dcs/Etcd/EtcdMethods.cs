@@ -36,6 +36,10 @@ internal static class EtcdMethods
     public static readonly GrpcMethod<LeaseKeepAliveRequest, LeaseKeepAliveResponse> LeaseKeepAlive =
         new((etcd, request, options) => etcd.AsyncUnaryCall(KeepAliveOnce, host: null, options, request), answer => answer.Header);
 
+    public static readonly GrpcMethod<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse> LeaseTimeToLive = new(
+        (etcd, request, options) => new Lease.LeaseClient(etcd).LeaseTimeToLiveAsync(request, options),
+        answer => answer.Header);
+
     public static readonly GrpcMethod<MemberListRequest, MemberListResponse> MemberList =
         new((etcd, request, options) => new Cluster.ClusterClient(etcd).MemberListAsync(request, options), answer => answer.Header);
 

@@ -21,6 +21,9 @@ internal sealed class KeyCache(NodeName self)
     /// <summary>Own writes whose answer is awaited; null: a delete.</summary>
     private readonly Dictionary<string, string?> _own = new(StringComparer.Ordinal);
 
+    /// <summary>Every lease on which this member's key was seen, whichever process wrote it.</summary>
+    private readonly HashSet<long> _memberLeases = [];
+
     private long _epoch = -1;
 
     /// <summary>All changes up to this revision are in the cache.</summary>
@@ -59,6 +62,15 @@ internal sealed class KeyCache(NodeName self)
         lock (_lock)
         {
             return _keys.GetValueOrDefault(name);
+        }
+    }
+
+    /// <summary>Whether this member's key was ever seen on the lease, even if it was overwritten since.</summary>
+    public bool HasHeldMemberKey(long lease)
+    {
+        lock (_lock)
+        {
+            return _memberLeases.Contains(lease);
         }
     }
 
@@ -181,6 +193,10 @@ internal sealed class KeyCache(NodeName self)
         else
         {
             _keys[name] = now;
+            if (name == DcsKeys.Member(self))
+            {
+                _memberLeases.Add(now.Lease);
+            }
         }
 
         _state = null;

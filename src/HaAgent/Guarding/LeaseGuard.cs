@@ -26,6 +26,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         _hadFired = word.State == WordState.Fired;
         _server = new(DataDirectoryKey.Resolve(dataDirectory));
         Predecessor = word.Predecessor is { } nanoseconds ? ToInstant(nanoseconds) : null;
+        PredecessorLeases = [word.Leases.Leader, word.Leases.Member];
     }
 
     public event Action? Changed
@@ -50,6 +51,9 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     }
 
     public Instant? Predecessor { get; }
+
+    /// <summary>The leases that earlier agents of this data directory used last, in this boot; 0 for none.</summary>
+    public IReadOnlyCollection<long> PredecessorLeases { get; }
 
     /// <summary>For the case that the guard itself is frozen or dead.</summary>
     public Watchdog Watchdog { get; }
@@ -126,6 +130,9 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 
         return done;
     }
+
+    /// <inheritdoc cref="DeadlineWord.RecordMemberLease"/>
+    public void RecordMemberLease(long leaseId) => _word.RecordMemberLease(leaseId);
 
     public void Reset()
     {

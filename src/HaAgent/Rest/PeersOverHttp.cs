@@ -75,26 +75,31 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         WarmUp(secured);
     }
 
-    /// <summary>Whether another agent than this one, or anything else that speaks HTTP or TLS, is at this address.</summary>
+    /// <summary>Finds out what listens at this address. Network errors are not thrown.</summary>
     /// <param name="api">Any path below it is answered with the status document, without a wait for PostgreSQL.</param>
     /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
-    public async Task<bool> AnotherAnswersAsync(Uri api, TimeSpan patience, CancellationToken stop)
+    public async Task<ApiAnswer> IdentifyAsync(Uri api, TimeSpan patience, CancellationToken stop)
     {
         using var deadline = new CancellationTokenSource(patience, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
         {
             using var response = await _client.SendAsync(HttpMethod.Get, new Uri(api, "/"), either.Token).ConfigureAwait(false);
-            return !StatusDocument.IsOwn(await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false));
+            return StatusDocument.Identify(await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false));
+        }
+        catch (HttpRequestException e)
+            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
+        {
+            return ApiAnswer.Refused;
         }
         catch (Exception e) when (TlsFault.In(e) is not null)
         {
-            return true; // one side does not accept the other's certificate, but somebody answers
+            return ApiAnswer.Unidentified; // one side does not accept the other's certificate, but somebody answers
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or IOException
             or OperationCanceledException && !stop.IsCancellationRequested)
         {
-            return false;
+            return ApiAnswer.None;
         }
     }
 

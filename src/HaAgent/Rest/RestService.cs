@@ -14,15 +14,18 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
     private readonly ILogger _logger = inputs.Logs.CreateLogger("HaAgent.Rest");
     private readonly SemaphoreSlim _oneAtATime = new(1, 1);
     private RestApiOptions _options = options;
-    private RestApi? _api;
+    private volatile RestApi? _api;
 
+    public bool IsListening => _api is not null;
+
+    /// <summary>Does nothing if the API listens already.</summary>
     /// <exception cref="ConfigurationException">It cannot listen, or a certificate's file cannot be used.</exception>
     public async Task StartAsync(CancellationToken stop)
     {
         await _oneAtATime.WaitAsync(stop).ConfigureAwait(false);
         try
         {
-            _api = await RestApi.StartAsync(inputs, _options, stop).ConfigureAwait(false);
+            _api ??= await RestApi.StartAsync(inputs, _options, stop).ConfigureAwait(false);
             publish(_api.ApiUrl);
         }
         finally

@@ -107,8 +107,16 @@ internal static class StatusDocument
         return JsonText.SpacedBytes(document);
     }
 
-    /// <summary>Whether this very process has given the answer.</summary>
-    public static bool IsOwn(ReadOnlySpan<byte> answer) => answer.IndexOf(Encoding.ASCII.GetBytes(ProcessId)) >= 0;
+    /// <summary>Tells from the body of an HTTP answer who sent it. Every status document has the key <c>patroni</c>.</summary>
+    public static ApiAnswer Identify(ReadOnlySpan<byte> answer)
+    {
+        if (answer.IndexOf(Encoding.ASCII.GetBytes(ProcessId)) >= 0)
+        {
+            return ApiAnswer.ThisProcess;
+        }
+
+        return answer.IndexOf("\"patroni\":"u8) >= 0 ? ApiAnswer.AnotherAgent : ApiAnswer.Unidentified;
+    }
 
     /// <summary>Before the first turn of the loop nothing is known but who this is.</summary>
     public static byte[] RenderUnborn(string scope, string name)

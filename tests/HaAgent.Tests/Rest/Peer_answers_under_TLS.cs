@@ -123,15 +123,15 @@ public sealed class Peer_answers_under_TLS : IDisposable
         await using var api = await StartAsync(ClientVerification.Required, _files);
         using var peers = Peers.Patient(Own());
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
-        Assert.False(await peers.AnotherAnswersAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop)); // it is this very process
-        Assert.False(await peers.AnotherAnswersAsync(new($"https://127.0.0.1:{Ports.Lease()}/patroni"), patience, stop));
+        Assert.Equal(ApiAnswer.ThisProcess, await peers.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop)); // it is this very process
+        Assert.Equal(ApiAnswer.Refused, await peers.IdentifyAsync(new($"https://127.0.0.1:{Ports.Lease()}/patroni"), patience, stop));
 
         await using var stranger = await StartAsync(ClientVerification.None, TestCertificates.Create(Path.Combine(_folder.Path, "foreign")));
-        Assert.True(await peers.AnotherAnswersAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop));
+        Assert.Equal(ApiAnswer.Unidentified, await peers.IdentifyAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop));
 
         // A namesake that refuses this host's certificate is there all the same.
         using var unarmed = Peers.Patient();
-        Assert.True(await unarmed.AnotherAnswersAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
+        Assert.Equal(ApiAnswer.Unidentified, await unarmed.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
     }
 
     /// <summary>A proxy in front of a host that is gone. What it accepts says nothing of who is behind it.</summary>
@@ -151,7 +151,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
         var url = $"https://127.0.0.1:{((IPEndPoint)proxy.LocalEndpoint).Port}/patroni";
         using var peers = Peers.Patient(Own());
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
-        Assert.False(await peers.AnotherAnswersAsync(new(url), patience, stop));
+        Assert.Equal(ApiAnswer.None, await peers.IdentifyAsync(new(url), patience, stop));
         Assert.Equal(new PeerAnswer.Unreachable(PeerSilence.TimedOut), (await peers.AskAsync([new(new("b"), url)], patience, stop))[0].Answer);
         await ended.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => accepting);

@@ -2,6 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd;
+using HaAgent.Naming;
 using HaAgent.Rest;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
@@ -17,7 +20,7 @@ public sealed class A_name_that_two_may_have : IDisposable
 {
     private readonly TaskCompletionSource _store = new();
     private readonly PeersOverHttp _peers = Peers.Patient();
-    private bool? _isUnclear;
+    private readonly SilentLeases _leases = new();
 
     public void Dispose() => _peers.Dispose();
 
@@ -26,7 +29,7 @@ public sealed class A_name_that_two_may_have : IDisposable
     {
         await using var own = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         Assert.False(await IsTakenAsync(own.Port));
-        Assert.False(_isUnclear);
+        Assert.False(_leases.IsNameUnclear);
     }
 
     [Fact]
@@ -34,7 +37,7 @@ public sealed class A_name_that_two_may_have : IDisposable
     {
         await using var own = await RunningApi.StartAsync();
         Assert.False(await IsTakenAsync(own.Port));
-        Assert.False(_isUnclear);
+        Assert.False(_leases.IsNameUnclear);
     }
 
     /// <summary>With <c>verify_client: required</c> and no certificate under <c>ctl</c>, or with one that has run out, the own API refuses its own agent.</summary>
@@ -46,7 +49,7 @@ public sealed class A_name_that_two_may_have : IDisposable
         var tls = new RestTlsOptions(files.ServerCertificate, files.ServerKey, null, files.Authority, null, ClientVerification.Required);
         await using var own = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls });
         Assert.False(await IsTakenAsync(own.Port, "https", publishes: own.Port));
-        Assert.False(_isUnclear);
+        Assert.False(_leases.IsNameUnclear);
     }
 
     [Fact]
@@ -56,7 +59,7 @@ public sealed class A_name_that_two_may_have : IDisposable
         other.Start();
         var answer = AnswerAsync(other);
         Assert.True(await IsTakenAsync(((IPEndPoint)other.LocalEndpoint).Port));
-        Assert.True(_isUnclear); // until the process ends, the leader key is not taken for its own
+        Assert.True(_leases.IsNameUnclear); // until the process ends, the leader key is not taken for its own
         await answer;
     }
 
@@ -64,13 +67,17 @@ public sealed class A_name_that_two_may_have : IDisposable
     /// <param name="publishes">The port in the address of this agent.</param>
     private async Task<bool> IsTakenAsync(int port, string scheme = "http", int publishes = 1)
     {
-        var member = new Member { Name = Nodes.Self, ApiUrl = $"{scheme}://127.0.0.1:{port}/patroni" };
+        var member = new Member { Name = Nodes.Self, ApiUrl = $"{scheme}://127.0.0.1:{port}/patroni", LeaseId = 7 };
         var store = new StoreInMemory { Opens = _store.Task, Cluster = Nodes.Cluster(Nodes.Self) with { Members = [member] } };
-        var name = new NameCheck(
-            store, isUnclear => _isUnclear = isUnclear, _peers, new NodeIdentity(Nodes.Self, "demo", "", $"{scheme}://127.0.0.1:{publishes}/patroni", null),
-            RunningApi.Clock, NullLogger.Instance);
+        var identity = new NodeIdentity(Nodes.Self, "demo", "", $"{scheme}://127.0.0.1:{publishes}/patroni", null);
+        var node = new LocalNode(identity, new("127.0.0.1", publishes), new("127.0.0.1", 2))
+        {
+            IsApiListening = () => true,
+            IsServerRunning = () => true,
+        };
+        var name = new NameCheck(store, _leases, _peers, node, RunningApi.Clock, NullLogger.Instance);
         Assert.False(await name.IsTakenBesideServerAsync(TestContext.Current.CancellationToken));
-        Assert.True(_isUnclear);
+        Assert.True(_leases.IsNameUnclear);
 
         _store.SetResult();
         var isTaken = false;
@@ -83,5 +90,15 @@ public sealed class A_name_that_two_may_have : IDisposable
         using var socket = await listener.AcceptSocketAsync(TestContext.Current.CancellationToken);
         await socket.ReceiveAsync(new byte[4096], TestContext.Current.CancellationToken);
         await socket.SendAsync("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8.ToArray(), TestContext.Current.CancellationToken);
+    }
+
+    private sealed class SilentLeases : INameLeases
+    {
+        public bool IsNameUnclear { get; set; }
+
+        public void Inherit(IEnumerable<long> leases) => IsNameUnclear = false;
+
+        public Task<LeaseTimeToLive?> ReadTimeToLiveAsync(long lease, Instant notAfter, CancellationToken stop) =>
+            Task.FromResult<LeaseTimeToLive?>(null);
     }
 }

@@ -1,0 +1,53 @@
+using System.Net;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Rest;
+
+namespace HaAgent.Naming;
+
+/// <summary>What identifies this node, apart from its name.</summary>
+internal sealed record LocalNode(NodeIdentity Identity, ListenAddress Api, ListenAddress Postgres)
+{
+    /// <summary>The leases that earlier agents of this data directory used last, in this boot.</summary>
+    public IReadOnlyCollection<long> RecordedLeases { get; init; } = [];
+
+    public required Func<bool> IsApiListening { get; init; }
+
+    public required Func<bool> IsServerRunning { get; init; }
+}
+
+/// <summary>A <c>listen</c> setting.</summary>
+/// <param name="Hosts">Names or addresses, separated by commas. Empty or <c>*</c> means all interfaces.</param>
+internal sealed record ListenAddress(string Hosts, int Port)
+{
+    /// <summary>Whether a connection to the URL would reach a socket on this host that listens here.</summary>
+    /// <returns>False also if the URL is null or its host cannot be resolved.</returns>
+    public async Task<bool> CoversAsync(Uri? url, TimeProvider clock, CancellationToken stop)
+    {
+        if (url?.Port != Port)
+        {
+            return false;
+        }
+
+        var targets = await HostAddresses.ResolveAsync(url.Host, clock, stop);
+        var local = targets.Where(HostAddresses.IsOfThisHost).ToList();
+        if (local.Count == 0)
+        {
+            return false;
+        }
+
+        foreach (var host in Hosts.Split(',', StringSplitOptions.TrimEntries))
+        {
+            var bound = host is "" or "*" ? [IPAddress.Any] : await HostAddresses.ResolveAsync(host, clock, stop);
+            if (bound.Any(address => IsWildcard(address) || local.Contains(address)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool IsWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+}

@@ -1,0 +1,20 @@
+namespace HaAgent.Rest;
+
+/// <summary>What was found at the address of a REST API.</summary>
+internal enum ApiAnswer
+{
+    /// <summary>A timeout, a reset, no route, or no usable address.</summary>
+    None,
+
+    /// <summary>The connection was refused.</summary>
+    Refused,
+
+    /// <summary>The status document of this process.</summary>
+    ThisProcess,
+
+    /// <summary>The status document of another HaAgent or Patroni process.</summary>
+    AnotherAgent,
+
+    /// <summary>Any other HTTP answer, or a failed TLS handshake.</summary>
+    Unidentified,
+}
