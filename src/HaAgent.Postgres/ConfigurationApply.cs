@@ -128,7 +128,7 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
         return (null, null, silence);
     }
 
-    /// <summary>Waits for a spawn in progress: that postmaster may have read the old files and needs a SIGHUP.</summary>
+    /// <summary>Waits for a spawn in progress: that postmaster may have read old files and needs a SIGHUP.</summary>
     private bool HasPostmaster()
     {
         lock (context.SpawnGate)

@@ -21,7 +21,7 @@ internal sealed class NameCheck(
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>With recorded leases, the probe only looks for a machine that was cloned with its run directory.</summary>
+    /// <summary>With recorded leases, the probe only looks for a machine cloned with its run directory.</summary>
     private static readonly TimeSpan ProbeTimeoutAfterRestart = TimeSpan.FromMilliseconds(300);
 
     /// <summary>The lease of a primary that runs here may be running out, so its agent cannot wait for long.</summary>

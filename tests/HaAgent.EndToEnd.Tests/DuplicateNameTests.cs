@@ -75,6 +75,24 @@ public class DuplicateNameTests : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
+    [Fact]
+    public async Task JoinsAfterLeaseEnds_WhenNothingShowsWhoseKeysTheyAre()
+    {
+        var unreachable = new JsonObject { ["restapi"] = ConnectAddress(port: 1) };
+        var node = await StartAsync(new ClusterOptions { Nodes = 1, TtlSeconds = 60, MoreLocal = unreachable });
+        var key = await Cluster.LeaderKeyAsync();
+        await node.LoseHostAsync();
+        File.Delete(Directory.GetFiles(node.Configuration.RunFolder, "deadline-*").Single());
+
+        node.Start();
+
+        await Eventually.HoldsAsync(
+            "the agent waits", Patience, () => node.LastLog().Contains("Leaving them alone", StringComparison.Ordinal));
+        Assert.Equal(key, await Cluster.LeaderKeyAsync());
+        await Cluster.Store.EndLeaseAsync(key);
+        await Cluster.WaitForLeaderAsync(node, Patience);
+    }
+
     private static JsonObject ConnectAddress(int port) => new() { ["connect_address"] = $"127.0.0.1:{port}" };
 
     private async Task AssertRefusedAsync(AgentProcess copy, AgentProcess leader)

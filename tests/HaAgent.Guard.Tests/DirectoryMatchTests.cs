@@ -79,13 +79,14 @@ public sealed class DirectoryMatchTests : IDisposable
     private bool IsOurs(int pid, (long, long) known = default) =>
         DirectoryMatch.IsServerIn(pid, [Encoding.UTF8.GetBytes(_ours.DataDirectory)], known);
 
-    /// <summary>Starts a server in a new mount namespace with one bind mount. By default it works in that mount.</summary>
+    /// <summary>Starts a server in a new mount namespace with a bind mount, by default inside that mount.</summary>
     private async Task<int> StartInNamespaceAsync(string source, string target, string? workIn = null)
     {
         var probe = await Command.RunAsync("unshare", ["-m", "true"], Soon);
         Assert.SkipUnless(probe.ExitCode == 0, "This user cannot create a mount namespace.");
         const string Script = """mount --bind "$0" "$1" && cd "$2" && exec "$3" -c 'read _'""";
-        var pid = _ours.Run("unshare", "/", "-m", "sh", "-c", Script, source, target, workIn ?? target, _ours.Binary).Id;
+        string[] arguments = ["-m", "sh", "-c", Script, source, target, workIn ?? target, _ours.Binary];
+        var pid = _ours.Run("unshare", "/", arguments).Id;
         await Eventually.HoldsAsync(
             "the server runs",
             Soon,

@@ -129,7 +129,7 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
     private bool MayBeNamesakes(StoredKey key) =>
         key.Lease != 0 && !_ownLeases.Contains(key.Lease) && (_hasHeld || IsNameUnclear || IsOfLaterAgent(key.Lease));
 
-    /// <summary>Two agents that start at the same time both pass the name check, because neither has a key yet.</summary>
+    /// <summary>Two agents that start together both pass the name check, because neither has a key yet.</summary>
     private bool IsOfLaterAgent(long leaseId) =>
         _inherited is { } inherited && !inherited.Contains(leaseId) && cache.HasHeldMemberKey(leaseId);
 

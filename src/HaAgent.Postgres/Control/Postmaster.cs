@@ -166,7 +166,7 @@ internal sealed class Postmaster : IDisposable
     private bool IsMember(int pid) => ProcScan.IsMember(pid, _directories, _state.Directory);
 
     /// <summary>Records where the held postmaster works, so that a rename does not hide its processes.</summary>
-    /// <remarks>A postmaster that was just spawned has not entered the directory yet; a later call records it.</remarks>
+    /// <remarks>A newly spawned postmaster has not entered the directory yet; a later call records it.</remarks>
     private void IdentifyDirectory()
     {
         var state = _state;

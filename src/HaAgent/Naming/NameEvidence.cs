@@ -16,10 +16,10 @@ internal sealed record NameEvidence
     /// <summary>From the <c>api_url</c> in the member key.</summary>
     public required ApiAnswer Answer { get; init; }
 
-    /// <summary>An earlier agent of this data directory recorded the leases of these keys in the run directory.</summary>
+    /// <summary>An earlier agent of this data directory recorded these keys' leases in the run directory.</summary>
     public bool AreLeasesRecorded { get; init; }
 
-    /// <summary>The <c>api_url</c> is the one that this agent would publish. A copied file has that property too.</summary>
+    /// <summary>The <c>api_url</c> is the one that this agent would publish. True for a copied file too.</summary>
     public bool IsConnectAddress { get; init; }
 
     /// <summary>The <c>api_url</c> is an address of this host that <c>restapi.listen</c> covers.</summary>

@@ -11,7 +11,7 @@ internal sealed class RenewalDetector
 
     private readonly Dictionary<(long Lease, ulong RaftTerm), Instant> _latestExpiry = [];
 
-    /// <summary>Records a reading. Returns whether the lease was renewed since its first reading in this term.</summary>
+    /// <summary>Records a reading. True if the lease was renewed since its first reading in this term.</summary>
     /// <param name="askedAt">Taken before the request was sent.</param>
     /// <param name="answeredAt">Taken after the answer arrived.</param>
     public bool ShowsRenewal(long lease, LeaseTimeToLive reading, Instant askedAt, Instant answeredAt)

@@ -85,7 +85,8 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         try
         {
             using var response = await _client.SendAsync(HttpMethod.Get, new Uri(api, "/"), either.Token).ConfigureAwait(false);
-            return StatusDocument.Identify(await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false));
+            var body = await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
+            return StatusDocument.Identify(body);
         }
         catch (HttpRequestException e)
             when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })

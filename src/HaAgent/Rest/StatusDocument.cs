@@ -107,7 +107,7 @@ internal static class StatusDocument
         return JsonText.SpacedBytes(document);
     }
 
-    /// <summary>Tells from the body of an HTTP answer who sent it. Every status document has the key <c>patroni</c>.</summary>
+    /// <summary>Identifies the sender of an HTTP body. Every status document has the key <c>patroni</c>.</summary>
     public static ApiAnswer Identify(ReadOnlySpan<byte> answer)
     {
         if (answer.IndexOf(Encoding.ASCII.GetBytes(ProcessId)) >= 0)

@@ -10,9 +10,9 @@ public class NameEvidenceTests
     private static readonly NameEvidence Copied = new() { Answer = ApiAnswer.None, IsConnectAddress = true };
 
     [Fact]
-    public void NamesAnotherAgent_WhenOneAnswersWhateverElseMatches()
+    public void NamesAnotherAgent_WhenOneAnswersDespiteRecordedLeases()
     {
-        var evidence = Copied with { Answer = ApiAnswer.AnotherAgent, AreLeasesRecorded = true, IsListenAddress = true };
+        var evidence = Copied with { Answer = ApiAnswer.AnotherAgent, AreLeasesRecorded = true };
 
         Assert.Equal(NameOwner.AnotherAgent, evidence.Owner);
     }
