@@ -6,6 +6,7 @@ using HaAgent.Core.Settings;
 using HaAgent.Guard;
 using HaAgent.Postgres.Config;
 using HaAgent.Postgres.Control;
+using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.Rejoin;
 using Microsoft.Extensions.Logging;
 
@@ -34,6 +35,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private readonly Divergence _divergence;
     private readonly DataDirectoryRemoval _removal;
     private readonly RemotePrimary _remote;
+    private readonly DivergedWalSaver _divergedWal;
 
     private LocalPostgresServer(ServerContext context)
     {
@@ -50,7 +52,8 @@ public sealed class LocalPostgresServer : IPostgresServer
         _creation = new(context, _removal, new(context, _removal, planner, knowledge));
         _replica = new(context, _removal);
         _divergence = new(context);
-        _rewind = new(context);
+        _divergedWal = new(context);
+        _rewind = new(context, SaveDivergedWalAsync);
         _slotCopy = new(context);
         _remote = new(context);
     }
@@ -178,6 +181,9 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) =>
         Task.Run(async () => await _divergence.CompareAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop).ConfigureAwait(false), CancellationToken.None);
 
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
+        Task.Run(() => _divergedWal.SaveAsync(facts, stop), CancellationToken.None);
+
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => SeenJobAsync(() => _rewind.PrepareAsync(stop));
 
     public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop) =>
@@ -221,6 +227,7 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     public async ValueTask DisposeAsync()
     {
+        _divergedWal.Dispose();
         await _observer.DisposeAsync().ConfigureAwait(false);
         _context.Dispose();
     }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 using HaAgent.Postgres.Config;
+using HaAgent.Postgres.DivergedWal;
 
 namespace HaAgent.Postgres;
 
@@ -72,6 +73,9 @@ public sealed class PostgresOptions
         ? Path.Combine(run, "haagent-postmaster.log")
         : DataDirectory + ".haagent-postmaster.log";
 
+    /// <summary>Where, and within which limits, WAL is saved before a rewind discards it.</summary>
+    internal DivergedWalOptions DivergedWal { get; init; } = DivergedWalOptions.Default;
+
     /// <summary>The <c>postgresql</c> section as written.</summary>
     internal JsonObject Section { get; }
 
@@ -125,6 +129,7 @@ public sealed class PostgresOptions
             PostBootstrap = [.. ReadCommand(bootstrap, "post_bootstrap") ?? ReadCommand(bootstrap, "post_init") ?? []],
             BootstrapHba = [.. ConfigLines.Read(bootstrap?["pg_hba"]) ?? []],
             RunDirectory = runDirectory,
+            DivergedWal = DivergedWalOptions.Read(localConfiguration, dataDirectory),
         };
     }
 
@@ -152,6 +157,7 @@ public sealed class PostgresOptions
         PostBootstrap = PostBootstrap,
         BootstrapHba = BootstrapHba,
         RunDirectory = RunDirectory,
+        DivergedWal = reloaded.DivergedWal,
     };
 
     private static (string Addresses, int Port) ReadListen(JsonObject section)

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 using HaAgent.Postgres.Config;
+using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres;
@@ -43,6 +44,11 @@ public static class ServerRehearsal
     public static IEnumerable<string> Warnings(PostgresOptions options, JsonObject dynamicConfig)
     {
         IEnumerable<string> configured = PostgresEffectiveConfiguration.Build(options, dynamicConfig).Warnings;
+        if (options.DivergedWal.MaxSize > 0 && DivergedWalStore.Locate(options) is null)
+        {
+            configured = configured.Append(DivergedWalStore.NoLocation + ".");
+        }
+
         return DebianBoot.FindRisk(options) is { } risk ? configured.Append(risk) : configured;
     }
 

@@ -13,10 +13,16 @@ internal static class FolderRules
             v.Add("log.dir", log, missing);
         }
 
-        if (v.At("haagent.run_dir") is { } run && v.Text("haagent.run_dir") is { Length: > 0 } asked && !MayBeMade(asked)
+        CheckCreatable(v, "haagent.run_dir");
+        CheckCreatable(v, "haagent.diverged_wal.dir");
+    }
+
+    private static void CheckCreatable(Validation v, string setting)
+    {
+        if (v.At(setting) is { } node && v.Text(setting) is { Length: > 0 } asked && !MayBeMade(asked)
             && Problem(asked) is { } problem)
         {
-            v.Add("haagent.run_dir", run, problem);
+            v.Add(setting, node, problem);
         }
     }
 

@@ -119,7 +119,7 @@ internal sealed class JobRunner(
             case JobSpec.Stop stop:
                 return await _steps.StopAsync(stop, Phase, cancelled);
             case JobSpec.Compare compare:
-                return new JobResult.Compared(await postgres.CompareAsync(compare.Leader, cancelled));
+                return await _steps.CompareAsync(compare.Leader, cancelled);
             case JobSpec.Rewind rewind:
                 return await _steps.RewindAsync(rewind, () => AskPermit(PermitKind.RewindDataDirectory), cancelled);
             case JobSpec.CopySlots copy:

@@ -16,6 +16,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
     private static readonly TimeSpan FirstStart = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LongSave = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LastLook = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long a server that is to start again may go on archiving and sending after its shutdown checkpoint.</summary>
@@ -276,6 +277,25 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return true;
     }
 
+    /// <summary>Compares the timelines, and saves diverged WAL before a restartpoint or a stop recycles it.</summary>
+    public async Task<JobResult> CompareAsync(Upstream leader, CancellationToken cancelled)
+    {
+        var facts = await postgres.CompareAsync(leader, cancelled);
+        if (Divergence.Judge(facts) == true || facts.IsSameTimeline == false)
+        {
+            try
+            {
+                await postgres.SaveDivergedWalAsync(facts, cancelled); // a rewind or removal tries again
+            }
+            catch (OperationCanceledException) when (cancelled.IsCancellationRequested)
+            {
+                // Keep the result: it bars this node from the election for which the job was cancelled.
+            }
+        }
+
+        return new JobResult.Compared(facts);
+    }
+
     /// <param name="mayBegin">
     /// Asked when nothing is left to do but to copy: who led when a recovery of hours began may not lead any more (S5).
     /// </param>
@@ -308,7 +328,19 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         if (discard.Leader is { } leader)
         {
             var facts = await postgres.CompareAsync(leader, cancelled);
-            if (facts.LeaderInRecovery || facts.LeaderSystemIdentifier != systemIdentifier || systemIdentifier.Length == 0)
+            if (discard.Reason != DiscardReason.Requested && IsPrimaryOf(facts, systemIdentifier))
+            {
+                var saved = await postgres.SaveDivergedWalAsync(facts, cancelled);
+                if (!saved.Done)
+                {
+                    return Result(saved);
+                }
+
+                // The leader may have failed during a long copy.
+                facts = saved.Took > LongSave ? await postgres.CompareAsync(leader, cancelled) : facts;
+            }
+
+            if (!IsPrimaryOf(facts, systemIdentifier))
             {
                 return new JobResult.Failed($"{leader.Name} did not answer as the running primary of this cluster: nothing is removed ({facts.Unknown})");
             }
@@ -316,6 +348,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
 
         return Result(await postgres.DiscardDataDirectoryAsync(discard.Reason, cancelled));
     }
+
+    private static bool IsPrimaryOf(DivergenceFacts facts, string systemIdentifier) =>
+        !facts.LeaderInRecovery && facts.LeaderSystemIdentifier == systemIdentifier && systemIdentifier.Length > 0;
 
     private async Task<JobResult> EndAtOnceAsync(CancellationToken cancelled)
     {

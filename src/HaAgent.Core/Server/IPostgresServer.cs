@@ -80,6 +80,14 @@ public interface IPostgresServer : IAsyncDisposable
     Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop);
 
     /// <summary>
+    /// Copies the local WAL that the leader lacks out of the data directory. Safe to repeat, and safe beside a running
+    /// standby. <see cref="RewindAsync"/> does this by itself.
+    /// </summary>
+    /// <param name="facts">From <see cref="CompareAsync"/>.</param>
+    /// <returns>Not done only if the save failed and <c>haagent.diverged_wal.required</c> is on.</returns>
+    Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop);
+
+    /// <summary>
     /// Makes a server that does not run ready for pg_rewind, by itself: one that crashed recovers first, which may take hours.
     /// </summary>
     /// <returns>Why it cannot be rewound; null when it can.</returns>

@@ -7,7 +7,9 @@ using Npgsql;
 namespace HaAgent.Postgres.Rejoin;
 
 /// <summary>Makes a diverged data directory a copy of the leader's by <c>pg_rewind</c>.</summary>
-internal sealed class PgRewind(ServerContext context)
+/// <param name="saveDivergedWal"><see cref="IPostgresServer.SaveDivergedWalAsync"/>.</param>
+internal sealed class PgRewind(
+    ServerContext context, Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal)
 {
     /// <summary>It reads the whole WAL since the divergence and copies the differences. Cancelling the job ends it.</summary>
     private static readonly TimeSpan Within = TimeSpan.FromDays(1);
@@ -100,6 +102,13 @@ internal sealed class PgRewind(ServerContext context)
             if (await preparation.FindObstacleAsync(address, isRemote: leader.Remote is not null, stop).ConfigureAwait(false) is { } found)
             {
                 return Report(found.Outcome, found.Detail);
+            }
+
+            // Crash recovery has recycled no segment: see SingleUserRecovery.
+            var facts = await new Divergence(context).CompareAsync(leader, stop).ConfigureAwait(false);
+            if (await saveDivergedWal(facts, stop).ConfigureAwait(false) is { Done: false } unsaved)
+            {
+                return Report(RewindOutcome.NotBegun, unsaved.Detail);
             }
 
             result = await RunToolAsync(address, stop).ConfigureAwait(false);

@@ -87,6 +87,8 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => Task.FromResult(Other ?? throw NotAsked());
 
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) => throw NotAsked();
+
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => throw NotAsked();
 
     public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop) => throw NotAsked();

@@ -172,6 +172,10 @@ internal sealed class SimPostgres : IPostgresServer
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => _rejoin.CompareAsync(leader, stop);
 
+    /// <remarks>Simulated nodes behave as with <c>haagent.diverged_wal.max_size: 0</c>.</remarks>
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
+        Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => SeenAsync(_rejoin.PrepareRewindAsync(stop));
 
     /// <remarks>As in the product, the reading that calls the directory half rewound is replaced before the job ends.</remarks>

@@ -21,6 +21,8 @@ public sealed class A_rehearsal_of_the_start : IDisposable
     [Theory]
     [InlineData("""{ "postgresql": { "create_replica_methods": ["pgbackrest", "basebackup"], "pgbackrest": { "command": "'" } } }""",
         "postgresql.pgbackrest.command = '(a command)': cannot be split into words")]
+    [InlineData("""{ "haagent": { "diverged_wal": { "max_age": "soon" } } }""",
+        "haagent.diverged_wal.max_age = 'soon': must be from 1min")]
     [InlineData("""{ "postgresql": { "config_dir": "/nowhere/etc" } }""",
         "postgresql.config_dir = '/nowhere/etc': does not exist")]
     [InlineData("""{ "postgresql": { "parameters": { "unix_socket_directories": "/nowhere/run" } } }""",

@@ -1,0 +1,86 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Postgres.Control;
+
+/// <summary>A WAL segment file that is in use, as opposed to a recycled or preallocated one.</summary>
+/// <param name="Size">In bytes: <c>wal_segment_size</c>.</param>
+internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start, long Size)
+{
+    private const int NameLength = 24;
+
+    /// <summary>The offset of <c>xlp_pageaddr</c> in a page header (<c>access/xlog_internal.h</c>).</summary>
+    private const int PageAddressOffset = 8;
+
+    /// <summary>The name under which <c>pg_waldump</c> looks for it: without <c>.partial</c>.</summary>
+    public string Name => Path.GetFileName(FilePath)[..NameLength];
+
+    public Lsn End => new(Start.Value + (ulong)Size);
+
+    public static bool IsName(string name) => name.Length == NameLength && name.All(char.IsAsciiHexDigitUpper);
+
+    /// <summary>Lists the segments of a directory by timeline and LSN.</summary>
+    /// <exception cref="IOException">The directory or a segment cannot be read.</exception>
+    public static List<WalSegment> List(string walDirectory) =>
+    [
+        .. Directory.EnumerateFiles(walDirectory)
+            .Order(StringComparer.Ordinal)
+            .Select(TryRead)
+            .OfType<WalSegment>()
+            .DistinctBy(segment => segment.Name),
+    ];
+
+    /// <summary>Whether <paramref name="directory"/> has a file with this name and content.</summary>
+    public bool HasCopyIn(string directory)
+    {
+        var copy = new FileInfo(Path.Combine(directory, Name));
+        if (!copy.Exists || copy.Length != Size)
+        {
+            return false;
+        }
+
+        using var first = File.OpenRead(FilePath);
+        using var second = copy.OpenRead();
+        var (left, right) = (new byte[1 << 16], new byte[1 << 16]); // every segment size is a multiple
+        for (var offset = 0L; offset < Size; offset += left.Length)
+        {
+            first.ReadExactly(left);
+            second.ReadExactly(right);
+            if (!left.AsSpan().SequenceEqual(right))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static WalSegment? TryRead(string path)
+    {
+        // With archiving on, a promotion renames the last segment of the old timeline to NAME.partial.
+        var name = Path.GetFileName(path).Replace(".partial", "", StringComparison.Ordinal);
+        if (!IsName(name))
+        {
+            return null;
+        }
+
+        try
+        {
+            using var file = File.OpenHandle(path);
+            var size = RandomAccess.GetLength(file);
+            var start = ((ulong)Hex(name, 8) << 32) + (Hex(name, 16) * (ulong)size);
+            Span<byte> address = stackalloc byte[sizeof(ulong)];
+            var isInUse = RandomAccess.Read(file, address, PageAddressOffset) == address.Length
+                && BinaryPrimitives.ReadUInt64LittleEndian(address) == start;
+            return isInUse ? new(path, new(Hex(name, 0)), new(start), size) : null;
+        }
+        catch (FileNotFoundException)
+        {
+            return null; // a running server has just recycled it
+        }
+    }
+
+    private static uint Hex(string name, int offset) =>
+        uint.Parse(name.AsSpan(offset, 8), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,109 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
+
+namespace HaAgent.Postgres.DivergedWal;
+
+/// <summary>An LSN range of one timeline. <paramref name="End"/> is exclusive.</summary>
+internal readonly record struct WalRange(Timeline Timeline, Lsn Start, Lsn End)
+{
+    public bool Overlaps(WalSegment segment) =>
+        segment.Timeline == Timeline && segment.End > Start && segment.Start < End;
+}
+
+/// <summary>The part of the local history that the leader's history does not contain.</summary>
+/// <param name="Fork">Where the histories part. Unknown if they do not show it: then all local WAL counts.</param>
+/// <param name="Timelines">From the fork point on, oldest first. The last one has no upper bound.</param>
+internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelines)
+{
+    private static readonly Lsn Unbounded = new(ulong.MaxValue);
+
+    /// <summary>Identifies the branch in the name of a save, for example <c>tl1_0-3000148</c>.</summary>
+    public string Key => $"tl{Timelines[^1].Timeline}_{(Fork.IsKnown ? Fork.ToString().Replace('/', '-') : "unknown")}";
+
+    /// <summary>Finds the last common timeline as <c>pg_rewind</c> does (<c>findCommonAncestorTimeline</c>).</summary>
+    public static DivergedBranch Find(Timeline timeline, ImmutableArray<HistoryLine> history, DivergenceFacts facts)
+    {
+        var local = Ranges(timeline, history);
+        var leader = Ranges(facts.LeaderTimeline, facts.LeaderHistory);
+        var common = local.Zip(leader)
+            .TakeWhile(pair => pair.First.Timeline == pair.Second.Timeline && pair.First.Start == pair.Second.Start)
+            .Count();
+
+        // Two servers wrote to a timeline with the same number and start. The history files hide where they parted.
+        var isTwin = common == local.Length && facts.IsSameTimeline == false;
+        var fork = common == 0 || isTwin ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
+        if (fork == Unbounded)
+        {
+            return new(Lsn.Unknown, local);
+        }
+
+        var diverged = local.Where(range => range.End > fork);
+        return new(fork, [.. diverged.Select(range => range with { Start = Lsn.Max(range.Start, fork) })]);
+    }
+
+    public bool Contains(WalSegment segment) => Timelines.Any(range => range.Overlaps(segment));
+
+    /// <summary>Joins adjacent segments into the ranges that one <c>pg_waldump</c> command can read.</summary>
+    /// <param name="segments">Of this branch, by timeline and LSN.</param>
+    public List<WalRange> RangesOf(IEnumerable<WalSegment> segments)
+    {
+        var ranges = new List<WalRange>();
+        foreach (var segment in segments)
+        {
+            var bounds = Timelines.First(range => range.Overlaps(segment));
+            var end = Lsn.Min(segment.End, bounds.End);
+            if (ranges is [.., var last] && last.Timeline == segment.Timeline && last.End == segment.Start)
+            {
+                ranges[^1] = last with { End = end };
+            }
+            else
+            {
+                ranges.Add(new(segment.Timeline, Lsn.Max(segment.Start, bounds.Start), end));
+            }
+        }
+
+        return ranges;
+    }
+
+    /// <summary>The parts of the branch before <paramref name="localEnd"/> that no segment covers.</summary>
+    public IEnumerable<(Lsn Start, Lsn End)> Gaps(IEnumerable<WalSegment> segments, Lsn localEnd)
+    {
+        if (!Fork.IsKnown)
+        {
+            yield break;
+        }
+
+        var covered = Fork;
+        foreach (var range in RangesOf(segments))
+        {
+            if (range.Start > covered)
+            {
+                yield return (covered, range.Start);
+            }
+
+            covered = range.End;
+        }
+
+        if (localEnd > covered)
+        {
+            yield return (covered, localEnd);
+        }
+    }
+
+    private static ImmutableArray<WalRange> Ranges(Timeline newest, ImmutableArray<HistoryLine> history)
+    {
+        var ranges = ImmutableArray.CreateBuilder<WalRange>();
+        var start = Lsn.Unknown;
+        foreach (var line in history)
+        {
+            ranges.Add(new(line.ParentTimeline, start, line.SwitchPoint));
+            start = line.SwitchPoint;
+        }
+
+        ranges.Add(new(newest, start, Unbounded));
+        return ranges.ToImmutable();
+    }
+}

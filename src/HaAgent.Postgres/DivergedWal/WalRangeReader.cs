@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.Control;
+
+namespace HaAgent.Postgres.DivergedWal;
+
+/// <summary>Runs <c>pg_waldump</c> on saved segments, and builds the command for the operator.</summary>
+internal sealed partial class WalRangeReader(ProcessRunner runner, string waldump)
+{
+    // Sizes from access/xlog_internal.h.
+    private const ulong PageSize = 8192;
+    private const ulong ShortPageHeader = 24;
+    private const ulong LongPageHeader = 40;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>The position after a record of <paramref name="length"/> bytes, with headers and padding.</summary>
+    public static Lsn EndOfRecord(Lsn start, ulong length, long segmentSize)
+    {
+        var (position, remaining) = (start.Value, length);
+        while (remaining > PageSize - (position % PageSize))
+        {
+            var inPage = PageSize - (position % PageSize);
+            remaining -= inPage;
+            position += inPage;
+            position += position % (ulong)segmentSize == 0 ? LongPageHeader : ShortPageHeader;
+        }
+
+        return new((position + remaining + 7) & ~7UL);
+    }
+
+    public string CommandLine(string directory, WalRange range) =>
+        string.Join(' ', Arguments(directory, range).Prepend(waldump).Select(ShellWords.Quote));
+
+    /// <summary>Cuts a range off after its last valid record, so that <c>pg_waldump</c> reports no error.</summary>
+    /// <returns>Null if it has no record. The range as given if the tool fails for another reason.</returns>
+    public async Task<WalRange?> TrimAsync(string directory, WalRange range, long segmentSize, CancellationToken stop)
+    {
+        var all = await RunAsync(directory, range, "--quiet", stop).ConfigureAwait(false);
+        if (all.Error.Contains("could not find a valid record after", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        // The error names the last record that could be read.
+        if (!Lsn.TryParse(LastRecord().Match(all.Error).Groups["lsn"].Value, out var last) || last < range.Start)
+        {
+            return range;
+        }
+
+        var record = await RunAsync(directory, range with { Start = last }, "--limit=1", stop).ConfigureAwait(false);
+        var total = TotalLength().Match(record.Output).Groups["bytes"].Value;
+        return ulong.TryParse(total, CultureInfo.InvariantCulture, out var length)
+            ? range with { End = EndOfRecord(last, length, segmentSize) }
+            : range;
+    }
+
+    private static string[] Arguments(string directory, WalRange range) =>
+    [
+        "--path", directory,
+        "--timeline", range.Timeline.ToString(),
+        "--start", range.Start.ToString(),
+        "--end", range.End.ToString(),
+    ];
+
+    private Task<ProcessResult> RunAsync(string directory, WalRange range, string option, CancellationToken stop) =>
+        runner.RunAsync(new Command(waldump, [.. Arguments(directory, range), option]), Timeout, stop);
+
+    [GeneratedRegex("error in WAL record at (?<lsn>[0-9A-F]+/[0-9A-F]+)")]
+    private static partial Regex LastRecord();
+
+    [GeneratedRegex(@"len \(rec/tot\): *\d+/ *(?<bytes>\d+)")]
+    private static partial Regex TotalLength();
+}
