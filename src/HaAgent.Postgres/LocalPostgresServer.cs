@@ -181,6 +181,9 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) =>
         Task.Run(async () => await _divergence.CompareAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop).ConfigureAwait(false), CancellationToken.None);
 
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) =>
+        Task.Run(() => new SourceSurveyor(_context, _observer).SurveyAsync(source, stop), CancellationToken.None);
+
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
         Task.Run(() => _divergedWal.SaveAsync(facts, stop), CancellationToken.None);
 

@@ -54,13 +54,14 @@ public class Promote_cluster
     [Fact]
     public async Task Takes_the_section_away()
     {
-        await using var leader = new RestMember((200, "{}"));
+        await using var leader = new RestMember((200, "all received"), (200, "{}"));
         var cluster = Standby(leader.Url);
+        cluster.BeforeRead(_ => { });
         cluster.BeforeRead(_ => { });
         cluster.BeforeRead(_ => { });
         cluster.BeforeRead(seen => seen["members/n0"] = Given.Primary("10.0.0.1", leader.Url));
         var run = await new Call(cluster).RunAsync("promote-cluster", "batman", "--force");
-        Assert.Equal(["""PATCH /config {"standby_cluster":null}"""], leader.Asked);
+        Assert.Equal(["POST /check-promotion", """PATCH /config {"standby_cluster":null}"""], leader.Asked);
         Assert.Contains("""
             2023-09-13 17:30:15 cluster is unlocked: False, leader role: standby_leader, leader state: running
             2023-09-13 17:30:15 cluster is successfully promoted
@@ -75,7 +76,7 @@ public class Promote_cluster
     [InlineData("n0", 409, "Failed to promote batman cluster: status code=409, (no)")]
     public async Task Is_refused_in_one_sentence(string? leads, int code, string error)
     {
-        await using var leader = new RestMember((code, "no"));
+        await using var leader = new RestMember((200, "all received"), (code, "no"));
         var cluster = Standby(leader.Url);
         cluster["leader"] = leads;
         var run = await new Call(cluster) { Input = code == 0 ? "\n" : "y\n" }.RunAsync("promote-cluster", "batman");
@@ -103,9 +104,54 @@ public class Promote_cluster
     [Fact]
     public async Task Says_so_when_the_leader_cannot_be_reached()
     {
-        var run = await new Call(Standby(RestMember.Nobody)).RunAsync("promote-cluster", "batman", "--force");
+        var run = await new Call(Standby(RestMember.Nobody))
+            .RunAsync("promote-cluster", "batman", "--force", "--accept-data-loss");
         Assert.Equal(1, run.Code);
         Assert.StartsWith("Error: Failed to promote batman cluster: ", run.Error, Ordinal);
+    }
+
+    [Theory]
+    [InlineData(412, "the source x still accepts writes", "not promoted: the source x still accepts writes.")]
+    [InlineData(501, "Unsupported method ('POST')", "n0 cannot check for missing commits. It runs Patroni")]
+    [InlineData(503, "restart already in progress", "failed on n0: status code=503, (restart already in progress)")]
+    public async Task ChangesNothing_WhenLossIsNotRuledOut(int code, string answer, string error)
+    {
+        await using var leader = new RestMember((code, answer));
+
+        var run = await new Call(Standby(leader.Url)).RunAsync("promote-cluster", "batman", "--force");
+
+        Assert.Equal(1, run.Code);
+        Assert.Contains(error, run.Error, Ordinal);
+        Assert.Contains("--accept-data-loss", run.Error, Ordinal);
+        Assert.Equal(["POST /check-promotion"], leader.Asked);
+    }
+
+    [Fact]
+    public async Task ChangesNothing_WhenLeaderChangesDuringCheck()
+    {
+        await using var leader = new RestMember((200, "all received"));
+        var cluster = Standby(leader.Url);
+        cluster.BeforeRead(_ => { });
+        cluster.BeforeRead(seen => seen["leader"] = "n1");
+
+        var run = await new Call(cluster).RunAsync("promote-cluster", "batman", "--force");
+
+        Assert.Equal(1, run.Code);
+        Assert.Equal(["POST /check-promotion"], leader.Asked);
+    }
+
+    [Fact]
+    public async Task SkipsCheck_WhenLossIsAccepted()
+    {
+        await using var leader = new RestMember((200, "{}"));
+        var cluster = Standby(leader.Url);
+        cluster.BeforeRead(_ => { });
+        cluster.BeforeRead(seen => seen["members/n0"] = Given.Primary("10.0.0.1", leader.Url));
+
+        var run = await new Call(cluster).RunAsync("promote-cluster", "batman", "--force", "--accept-data-loss");
+
+        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal(["""PATCH /config {"standby_cluster":null}"""], leader.Asked);
     }
 
     private static StoredCluster Standby(string api)

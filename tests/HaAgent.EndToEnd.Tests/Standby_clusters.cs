@@ -58,7 +58,7 @@ public class Standby_clusters : ClusterTest
     {
         var leader = await StartAsync(new ClusterOptions { Scope = "east", Nodes = 2, Names = ["a", "b"], Witness = false });
         var west = await FollowerAsync(leader);
-        await SucceedsAsync(west, "promote-cluster", "west");
+        await SucceedsAsync(west, "promote-cluster", "west", "--accept-data-loss");
         var primary = await west.WaitForLeaderAsync(Soon);
         await leader.QueryAsync("CREATE TABLE lost AS SELECT generate_series(1, 1000)");
         await primary.QueryAsync("CREATE TABLE kept AS SELECT generate_series(1, 1000)");
@@ -117,7 +117,7 @@ public class Standby_clusters : ClusterTest
         Assert.Equal([], await west.WritableAsync());
 
         await remote.LoseHostAsync();
-        await SucceedsAsync(west, "promote-cluster", "west");
+        await SucceedsAsync(west, "promote-cluster", "west", "--accept-data-loss");
         await west.WaitForLeaderAsync(left, Soon);
         Assert.Equal("kept", await left.QueryAsync("SELECT what FROM later"));
         Assert.Contains("commits may be lost", left.LastLog(200), StringComparison.Ordinal);

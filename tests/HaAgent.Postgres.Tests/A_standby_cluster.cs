@@ -51,10 +51,10 @@ public class A_standby_cluster
         await a.StartAsync(asPrimary: false);
         await behind.StartAsync(asPrimary: false);
 
-        var facts = await behind.Server.CompareAsync(Remote(Following("127.0.0.1,127.0.0.1", $"{behind.Options.Port},{a.Options.Port}")), TestServer.Stop);
+        var source = Remote(Following("127.0.0.1,127.0.0.1", $"{behind.Options.Port},{a.Options.Port}"));
+        var survey = await behind.Server.SurveySourceAsync(source, TestServer.Stop);
 
-        Assert.Equal($"postgres://127.0.0.1:{a.Options.Port}", facts.Asked?.ConnUrl);
-        Assert.True(facts.StandbyHas > (await behind.ProbeAsync()).Position);
+        Assert.Equal($"postgres://127.0.0.1:{a.Options.Port}", SourceLoss.Ahead(survey)?.Address.ConnUrl);
     }
 
     /// <summary>A wrong host or port under <c>standby_cluster</c>: nothing that lies here may be judged by that.</summary>

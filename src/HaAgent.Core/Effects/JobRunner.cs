@@ -108,6 +108,8 @@ internal sealed class JobRunner(
                 return JobSteps.Result(await scripts.RunAsync("pre_promote", ask.Command, ask.Limit, cancelled));
             case JobSpec.ReceiveRest receive:
                 return await new LastRecords(postgres, clock).ReceiveAsync(receive.Remote, cancelled);
+            case JobSpec.CheckPromotion check:
+                return await new LastRecords(postgres, clock).ReceiveAsync(check.Source, cancelled);
             case JobSpec.Promote promote:
                 return !Arm(spec) ? Unguarded : await _steps.PromoteAsync(promote, Phase, cancelled);
             case JobSpec.StopForHandOver stop:

@@ -11,34 +11,48 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(1);
 
-    /// <returns>Failed: the other one has not answered for 10 s; or it has more, and nothing has arrived for 10 s.</returns>
-    public async Task<JobResult> ReceiveAsync(Upstream other, CancellationToken cancelled)
+    /// <returns>Done only if no commit of the source can be missing. Otherwise failed, with what is known.</returns>
+    public async Task<JobResult> ReceiveAsync(Upstream source, CancellationToken cancelled)
     {
-        var until = Instant.Now(clock) + Patience;
-        while (true)
+        var deadline = Instant.Now(clock) + Patience;
+        var survey = await postgres.SurveySourceAsync(source, cancelled);
+        while (MayClearUp(survey) && Instant.Now(clock) < deadline)
         {
-            var there = await postgres.CompareAsync(other, cancelled);
-            if (IsPrimary(there))
-            {
-                return new JobResult.Done();
-            }
-
-            // The first answer counts. A standby of a primary that still writes would have more each time.
-            if (there.StandbyHas.IsKnown)
-            {
-                return await CatchUpAsync(there.Asked ?? other, there.StandbyHas, cancelled);
-            }
-
-            if (Instant.Now(clock) >= until)
-            {
-                return new JobResult.Failed($"{other.Name} does not say what it has, so commits may be lost: {there.Unknown}");
-            }
-
             await Task.Delay(Pause, clock, cancelled);
+            survey = await postgres.SurveySourceAsync(source, cancelled);
         }
+
+        // Catch up only once: a standby of a primary that still writes would be ahead again each time.
+        if (!IsWritable(survey) && SourceLoss.Ahead(survey) is { } ahead)
+        {
+            var received = await CatchUpAsync(ahead.Address, ahead.Position, cancelled);
+            survey = received >= ahead.Position
+                ? await postgres.SurveySourceAsync(source, cancelled)
+                : survey with { Received = received };
+        }
+
+        return SourceLoss.Describe(survey) is { } loss
+            ? new JobResult.Failed($"commits may be lost: {loss}")
+            : new JobResult.Done();
     }
 
-    private async Task<JobResult> CatchUpAsync(Upstream source, Lsn goal, CancellationToken cancelled)
+    /// <summary>A server that gave no answer may be restarting as a standby.</summary>
+    private static bool MayClearUp(SourceSurvey survey)
+    {
+        if (IsWritable(survey) || SourceLoss.Describe(survey) is null)
+        {
+            return false;
+        }
+
+        var lacksAnswer = survey.Hosts.Any(host => host.State != SourceHostState.Standby);
+        return !survey.Received.IsKnown || (lacksAnswer && SourceLoss.Ahead(survey) is null);
+    }
+
+    private static bool IsWritable(SourceSurvey survey) =>
+        SourceLoss.First(survey, SourceHostState.Primary) is not null;
+
+    /// <returns>The position received. It is before <paramref name="goal"/> if the transfer stalled for 10 s.</returns>
+    private async Task<Lsn> CatchUpAsync(Upstream source, Lsn goal, CancellationToken cancelled)
     {
         var (received, receivedAt) = (Lsn.Unknown, Instant.Now(clock));
         var (replayed, replayedAt) = (received, receivedAt);
@@ -55,13 +69,13 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
 
             if (received >= goal)
             {
-                return new JobResult.Done();
+                return received;
             }
 
             // PostgreSQL connects again only when it has replayed what it has. So replay is progress too.
             if (now - receivedAt >= Patience && now - replayedAt >= Patience)
             {
-                return new JobResult.Failed($"{source.Name} has WAL up to {goal}, and nothing has arrived after {received} for {Patience.TotalSeconds:0} s: commits may be lost");
+                return received;
             }
 
             if (!isRedirected && now - receivedAt >= Standstill)
@@ -79,7 +93,4 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
         var withoutSlot = source with { Remote = source.Remote is { } remote ? remote with { Slot = null } : null };
         return (await postgres.ApplyAsync(new(IsPrimary: false, withoutSlot, Force: true), cancelled)).Done;
     }
-
-    /// <summary>It still takes writes, so there is no last record. The operator has decided to go on without it.</summary>
-    private static bool IsPrimary(DivergenceFacts there) => there is { LeaderInRecovery: false, LeaderSystemIdentifier.Length: > 0 };
 }

@@ -4,11 +4,14 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Pump;
+using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
 /// <summary>Answers operators: admission and refusal by the core's word, the end of a hand-over by what the store shows.</summary>
-internal sealed class RequestEffects(IDcs dcs, ISettingsSource settings, Mailbox mailbox, FailsafeEffects failsafe, LiveNode node, Background background)
+internal sealed class RequestEffects(
+    IDcs dcs, ISettingsSource settings, Mailbox mailbox, FailsafeEffects failsafe, JobRunner jobs, LiveNode node,
+    Background background)
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);
 
@@ -48,6 +51,9 @@ internal sealed class RequestEffects(IDcs dcs, ISettingsSource settings, Mailbox
                 node.Apply(new OperationBegan(new Reinitialization(reinit.FromLeader)));
                 ticket.Finish(200, "reinitialize started");
                 break;
+            case OperatorRequest.CheckPromotion:
+                jobs.Start(new JobSpec.CheckPromotion(v.Remote()!, id)); // admitted only on an idle standby leader
+                break;
             case OperatorRequest.Promise promise:
                 failsafe.Promise(ticket, promise);
                 break;
@@ -58,6 +64,16 @@ internal sealed class RequestEffects(IDcs dcs, ISettingsSource settings, Mailbox
     }
 
     public void Refuse(Decision.Refuse refuse) => Find(refuse.RequestId)?.Refuse(refuse.Code, refuse.Text);
+
+    /// <summary>Answers the request that a job was started for.</summary>
+    public void OnJobEnded(JobSpec job, JobResult result)
+    {
+        if (job is JobSpec.CheckPromotion check)
+        {
+            var (code, text) = PromotionCheck.Answer(result);
+            Find(check.RequestId)?.Finish(code, text);
+        }
+    }
 
     /// <summary>Looks whether an admitted hand-over has come to its end; called with each new picture.</summary>
     public void Follow(NodeView v)

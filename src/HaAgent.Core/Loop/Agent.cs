@@ -54,7 +54,8 @@ public sealed class Agent : IDisposable
         _ladder = new(parts.Postgres, parts.Guard, parts.Alarms, _logger);
         var stall = new StallMeter(_logger);
         _failsafe = new(parts.Peers, parts.Promises, _node, _background, parts.Clock, _logger);
-        var requests = new RequestEffects(parts.Dcs, parts.Settings, parts.Mailbox, _failsafe, _node, _background);
+        var requests = new RequestEffects(
+            parts.Dcs, parts.Settings, parts.Mailbox, _failsafe, _jobs, _node, _background);
         var store = new StoreEffects(parts.Dcs, new(parts.Dcs, parts.Postgres), _node, _background, stall, () => Order().GiveTo(parts.Guard), parts.Clock, _logger);
         var executor = new Executor(store, requests, _failsafe, _jobs, parts.Peers, parts.Postgres, _ladder, parts.Settings, _node, _background, parts.Clock, _logger);
         var announcer = new Announcer(parts.Scripts, parts.Settings, _node);
@@ -64,6 +65,7 @@ public sealed class Agent : IDisposable
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
         _jobs.Ended += OnJobEnded;
+        _jobs.Ended += (job, result, _) => requests.OnJobEnded(job, result);
         _node.Happened += TellGuardOfRenewal;
         parts.Dcs.Changed += _ => _wake.Set();
         parts.Postgres.Changed += _wake.Set;

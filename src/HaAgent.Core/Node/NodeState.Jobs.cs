@@ -26,6 +26,7 @@ public sealed partial record NodeState
             FormerRemote = result is JobResult.Cancelled ? FormerRemote : null,
             Server = Server.ConfigurationBegun(), // the job may have told it to stream from another host
         },
+        (JobSpec.CheckPromotion, _) => this with { Server = Server.ConfigurationBegun() }, // undoes a redirection
         (JobSpec.Promote, JobResult.Done) => this,
         (JobSpec.Promote, _) => this with
         {

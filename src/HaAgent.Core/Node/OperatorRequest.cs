@@ -39,6 +39,9 @@ public abstract record OperatorRequest
         public ImmutableDictionary<string, Lsn> Slots { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
     }
 
+    /// <summary>POST /check-promotion: has this standby leader received every commit of its source?</summary>
+    public sealed record CheckPromotion : OperatorRequest;
+
     /// <summary>SIGHUP or POST /reload: read the local configuration again.</summary>
     public sealed record Reload : OperatorRequest;
 }

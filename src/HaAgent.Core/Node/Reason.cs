@@ -154,6 +154,7 @@ public enum ReasonId
     AwaitingHandOver,
     TimelineReserved,
     RemoteMayHaveMore,
+    PromotionCheckCancelsJob,
     PromoteWonTheLease,
     PromoteStillRunning,
     PromoteFailed,

@@ -155,6 +155,7 @@ public static class ReasonText
                 + "The settings forbid its repair: replace it with haagentctl reinit",
         (ReasonId.AwaitingHandOver, var f) => $"ready to take over from {f.Node}",
         (ReasonId.TimelineReserved, var f) => $"telling the store that timeline {f.MyTimeline} is taken, before the promotion begins it",
+        (ReasonId.PromotionCheckCancelsJob, var f) => $"cancelling {f.Text} to check for missing commits",
         (ReasonId.RemoteMayHaveMore, var f) => $"receiving what {f.Node} has written last, before this cluster gets a primary of its own",
         (ReasonId.PromoteWonTheLease, _) => "promoted self to leader by acquiring session lock",
         (ReasonId.PromoteFailed, _) => "released the leader lock: this PostgreSQL could not be promoted",

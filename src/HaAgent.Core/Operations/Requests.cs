@@ -15,6 +15,8 @@ internal static class Requests
             {
                 Verdict.Refused refused => new Refuse(next.Id, refused.Code, refused.Text, new(ReasonId.RequestRefused, new() { Text = refused.Text })),
                 Verdict.AskFirst ask when v.State.Peers.AskingSince is null => new AskPeers(ask.Peers, Candidates.Timeout, ReasonId.RequestCheckPeers),
+                Verdict.CancelJobFirst when v.Job is { } job && next.Request is OperatorRequest.CheckPromotion =>
+                    new CancelJob(job.Id, new(ReasonId.PromotionCheckCancelsJob, new() { Text = job.Label })),
                 Verdict.CancelJobFirst when v.Job is { } job => new CancelJob(job.Id, new(ReasonId.ReinitCancelsJob, new() { Text = job.Label })),
                 Verdict.Admitted when next.Request is OperatorRequest.Promise { To: var leader } => new Admit(next.Id, new(ReasonId.PromiseAdmitted, new() { Node = leader })),
                 Verdict.Admitted => new Admit(next.Id, ReasonId.RequestAdmitted),
@@ -32,6 +34,7 @@ internal static class Requests
         _ when v.StoreIsSilent() => new Verdict.Refused(503, "DCS is not accessible"),
         OperatorRequest.Reinitialize reinit => Reinitialization.Judge(v, reinit.Force),
         OperatorRequest.Restart restart => Restart.Judge(v, restart.Filter),
+        OperatorRequest.CheckPromotion => PromotionCheck.Judge(v),
         _ => SwitchoverChecks.Judge(v, next),
     };
 

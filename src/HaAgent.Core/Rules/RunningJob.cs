@@ -41,6 +41,7 @@ internal static class RunningJob
 
         // Who might lead has no time for a leader that is gone.
         JobSpec.Compare or JobSpec.ReceiveRest when v.Unlocked() => new(ReasonId.ComparisonPointless, new() { Text = job.Label }),
+        JobSpec.CheckPromotion when v.Unlocked() => new(ReasonId.ComparisonPointless, new() { Text = job.Label }),
         _ => null,
     };
 

@@ -79,6 +79,9 @@ public interface IPostgresServer : IAsyncDisposable
     /// <summary>What <paramref name="leader"/> says of its timelines, and where this server stands. No judgement.</summary>
     Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop);
 
+    /// <summary>Queries every host of a standby cluster's source, then reads the end of the local WAL.</summary>
+    Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop);
+
     /// <summary>
     /// Copies the local WAL that the leader lacks out of the data directory. Safe to repeat, and safe beside a running
     /// standby. <see cref="RewindAsync"/> does this by itself.
@@ -220,12 +223,6 @@ public sealed record DivergenceFacts
     public string Unknown { get; init; } = "";
     public string LeaderSystemIdentifier { get; init; } = "";
     public bool LeaderInRecovery { get; init; }
-
-    /// <summary>How far the other server has received or replayed WAL; unknown unless it is in recovery.</summary>
-    public Lsn StandbyHas { get; init; }
-
-    /// <summary>The standby that has said so: a remote cluster may have several hosts. Null unless the other server is in recovery.</summary>
-    public Upstream? Asked { get; init; }
     public Timeline LeaderTimeline { get; init; }
     public ImmutableArray<HistoryLine> LeaderHistory { get; init; } = [];
     public WalPosition Local { get; init; }

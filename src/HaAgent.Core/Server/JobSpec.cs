@@ -22,7 +22,8 @@ public abstract record JobSpec
     /// <summary>
     /// It can be made again. What becomes writable is left to finish, and so is a rewind: half of either is worse than none.
     /// </summary>
-    public bool MayBeCut => this is BaseBackup or Compare or StartReplica or Bootstrap or PrePromote or CopySlots or ReceiveRest;
+    public bool MayBeCut => this is BaseBackup or Compare or StartReplica or Bootstrap or PrePromote or CopySlots
+        or ReceiveRest or CheckPromotion;
 
     /// <summary>It makes a server that accepts writes. In a standby cluster the runner of jobs refuses it, whatever was decided.</summary>
     public bool MakesWritable => this is Bootstrap or StartPrimary or Promote;
@@ -73,6 +74,13 @@ public abstract record JobSpec
     public sealed record ReceiveRest(Upstream Remote) : JobSpec
     {
         public override string Label => $"receiving the last records of {Remote.Name}";
+    }
+
+    /// <summary>Like <see cref="ReceiveRest"/>, but for an operator, before the section is removed.</summary>
+    /// <param name="RequestId">The request that gets the result.</param>
+    public sealed record CheckPromotion(Upstream Source, long RequestId) : JobSpec
+    {
+        public override string Label => $"checking for missing commits of {Source.Name}";
     }
 
     /// <param name="Next">The number that the new timeline is to have.</param>

@@ -45,6 +45,12 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
             throw new CtlException($"Aborted cluster {Noun}");
         }
 
+        // After the prompt, which may have been open for a long time.
+        if (!IsDemotion && !args.Has(PromoteClusterCommand.AcceptDataLoss))
+        {
+            await PromotionLossCheck.RequireNoLossAsync(ctl, store, leader, stop).ConfigureAwait(false);
+        }
+
         await SendAsync(leader, name, standby, stop).ConfigureAwait(false);
         await AwaitAsync(store, leader, stop).ConfigureAwait(false);
         ctl.Terminal.Out.Write(MemberTable.Render(await store.ReadAsync(stop).ConfigureAwait(false), name));

@@ -103,8 +103,6 @@ internal sealed class Divergence(ServerContext context)
                 return local with
                 {
                     LeaderInRecovery = true,
-                    StandbyHas = Lsn.TryParse((string?)row[3], out var position) ? position : Lsn.Unknown,
-                    Asked = leader,
                     Unknown = $"{leader.Name} is still in recovery",
                 };
             }

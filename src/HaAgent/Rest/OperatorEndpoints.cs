@@ -39,6 +39,10 @@ internal sealed class OperatorEndpoints(
         }
     }
 
+    /// <summary><c>POST /check-promotion</c>: 200 if no commit of the source is missing, else 412.</summary>
+    public ValueTask<HttpReply> CheckPromotionAsync(CancellationToken stop) =>
+        desk.AwaitEndAsync(new OperatorRequest.CheckPromotion(), patience: null, stop);
+
     /// <summary><c>DELETE /switchover</c>: only a scheduled one counts.</summary>
     public async ValueTask<HttpReply> CancelSwitchoverAsync(CancellationToken stop)
     {

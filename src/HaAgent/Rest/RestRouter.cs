@@ -48,6 +48,7 @@ internal sealed class RestRouter(
             ("PUT" or "PATCH", "config") => true,
             ("DELETE", "restart" or "switchover") => true,
             ("POST", "reload" or "restart" or "reinitialize" or "switchover" or "failover") => true,
+            ("POST", "check-promotion") => true,
             ("POST", "failsafe" or "sigterm" or "citus" or "mpp") => true,
             _ => false,
         };
@@ -76,6 +77,7 @@ internal sealed class RestRouter(
             (_, "reinitialize") => await restarts.ReinitializeAsync(request).ConfigureAwait(false),
             (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false).ConfigureAwait(false),
             (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true).ConfigureAwait(false),
+            (_, "check-promotion") => await operators.CheckPromotionAsync(request.Stop).ConfigureAwait(false),
             (_, "reload") => operators.Reload(),
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"), // and nothing else, as everywhere but on Windows
             (_, "failsafe") => await failsafe.AnswerAsync(request).ConfigureAwait(false),

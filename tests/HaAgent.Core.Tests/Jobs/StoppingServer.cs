@@ -112,6 +112,8 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => throw NotAsked();
 
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) => throw NotAsked();
+
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) => throw NotAsked();
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => throw NotAsked();

@@ -82,10 +82,13 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) => throw NotAsked();
 
-    /// <summary>What another server says of itself; null: nobody asks one.</summary>
-    public DivergenceFacts? Other { get; init; }
+    public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => throw NotAsked();
 
-    public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => Task.FromResult(Other ?? throw NotAsked());
+    /// <summary>Produces each survey of the source of a standby cluster.</summary>
+    public Func<SourceSurvey>? Survey { get; init; }
+
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) =>
+        Task.FromResult(Survey?.Invoke() ?? throw NotAsked());
 
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) => throw NotAsked();
 

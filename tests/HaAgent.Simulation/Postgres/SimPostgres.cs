@@ -172,6 +172,9 @@ internal sealed class SimPostgres : IPostgresServer
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => _rejoin.CompareAsync(leader, stop);
 
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) =>
+        throw new NotSupportedException("no simulated cluster is a standby cluster");
+
     /// <remarks>Simulated nodes behave as with <c>haagent.diverged_wal.max_size: 0</c>.</remarks>
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
         Task.FromResult(StepResult.Ok(TimeSpan.Zero));

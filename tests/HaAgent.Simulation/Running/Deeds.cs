@@ -97,6 +97,7 @@ internal static class Deeds
         .. Each<JobSpec.StartReplica>(StartAsStandbyLeader),
         .. Each<JobSpec.StopForDemotion>(NoPrimaryInStandbyCluster),
         .. Each<JobSpec.ReceiveRest>(RemoteMayHaveMore),
+        .. Each<Decision.CancelJob>(PromotionCheckCancelsJob),
     ];
 
     public static readonly ImmutableHashSet<Deed> All = [.. Common, .. ByTranscriptOnly, .. Unreached];

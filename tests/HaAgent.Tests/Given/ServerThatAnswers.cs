@@ -93,6 +93,8 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => throw NotAsked();
 
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) => throw NotAsked();
+
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) => throw NotAsked();
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => throw NotAsked();

@@ -37,6 +37,10 @@ internal static class Examples_of_a_standby_cluster
         Of<JobSpec.ReceiveRest>(ReasonId.RemoteMayHaveMore,
             "An operator has ended the standby cluster: its leader is to be promoted, and the former remote primary may have stopped with commits that have not come yet",
             Given.Replica("a").WithLease(TimeSpan.Zero).LeadBy("a").State(s => s.With(new() { FormerRemote = new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432") }))),
+        Of<Decision.CancelJob>(ReasonId.PromotionCheckCancelsJob,
+            "promote-cluster asks for the check for missing commits while a timeline comparison is running",
+            Leader().Job(new JobSpec.Compare(new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432")))
+                .Asked(new OperatorRequest.CheckPromotion())),
         Of<JobSpec.Compare>(ReasonId.RewindCheckDue,
             "The old primary is down, and is to follow the remote one: first their histories are compared",
             MayRewind(StoppedLeader(), RewindState.CheckDue)),

@@ -1,0 +1,127 @@
+using System.Net.Sockets;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Config;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres;
+
+/// <summary>Collects a <see cref="SourceSurvey"/> for a standby leader.</summary>
+internal sealed class SourceSurveyor(ServerContext context, Observer observer)
+{
+    /// <summary>More bytes than a checkpoint record and a page header have together.</summary>
+    private const ulong TailLength = 256;
+    private const ulong PageSize = 8192;
+
+    private const string PositionQuery = """
+        SELECT (SELECT system_identifier::text FROM pg_control_system()),
+               r.in_recovery,
+               CASE WHEN r.in_recovery THEN GREATEST(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+                    ELSE pg_current_wal_flush_lsn() END::text
+          FROM (SELECT pg_is_in_recovery() AS in_recovery) r
+        """;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    public async Task<SourceSurvey> SurveyAsync(Upstream source, CancellationToken stop)
+    {
+        var queries = WalSource.Urls(source).Select(url => QueryAsync(SingleHost(source, url), stop));
+        var hosts = await Task.WhenAll(queries).ConfigureAwait(false);
+        var local = await observer.AnswerAsync(context.Now + Timeout, stop).ConfigureAwait(false);
+        var received = (local.Sql as SqlReading.Answered)?.Position ?? Lsn.Unknown;
+        var endsWithShutdown = received.IsKnown && await EndsWithShutdownAsync(received, stop).ConfigureAwait(false);
+        return new([.. hosts], received, endsWithShutdown);
+    }
+
+    private static Upstream SingleHost(Upstream source, string url) =>
+        source.Remote is null ? source : source with { Name = new(url["postgres://".Length..]), ConnUrl = url };
+
+    private static SourceHostState Classify(Exception error) => error switch
+    {
+        { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } } =>
+            SourceHostState.Stopped,
+        SocketException or TimeoutException => SourceHostState.Unreachable,
+        { InnerException: SocketException or TimeoutException or IOException } => SourceHostState.Unreachable,
+        _ => SourceHostState.Rejected,
+    };
+
+    private async Task<SourceHost> QueryAsync(Upstream host, CancellationToken stop)
+    {
+        if (!UpstreamAddress.TryParse(host.ConnUrl, out var address))
+        {
+            return new(host, SourceHostState.Rejected, Error: "its address is invalid");
+        }
+
+        try
+        {
+            var session = await SqlSession
+                .OpenAsync(context.Connections.ForRewind(address), context.Clock, Timeout, stop).ConfigureAwait(false);
+            await using (session.ConfigureAwait(false))
+            {
+                var rows = await session.QueryAsync(PositionQuery).ConfigureAwait(false);
+                return Parse(host, (string?)rows[0][0], rows[0][1] is true, (string?)rows[0][2]);
+            }
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException or SocketException or IOException)
+        {
+            return new(host, Classify(e), Error: e is NpgsqlException sql ? SqlErrors.Describe(sql) : e.Message);
+        }
+    }
+
+    private SourceHost Parse(Upstream host, string? systemIdentifier, bool inRecovery, string? position)
+    {
+        if (systemIdentifier != (context.Board.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier)
+        {
+            return new(host, SourceHostState.Rejected, Error: $"it has another system identifier, {systemIdentifier}");
+        }
+
+        return Lsn.TryParse(position, out var lsn)
+            ? new(host, inRecovery ? SourceHostState.Standby : SourceHostState.Primary, lsn)
+            : new(host, SourceHostState.Rejected, Error: "it reported no WAL position");
+    }
+
+    /// <summary>Reads the WAL itself: the control file of a standby changes only at a restartpoint.</summary>
+    private async Task<bool> EndsWithShutdownAsync(Lsn end, CancellationToken stop)
+    {
+        var directory = Path.Combine(context.DataDirectory, "pg_wal");
+        Timeline timeline;
+        try
+        {
+            timeline = WalSegment.List(directory).LastOrDefault()?.Timeline ?? Timeline.Unknown;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+
+        // With archiving on, the checkpoint is the first record of its segment, and only padding precedes it.
+        var tail = end.Value - TailLength;
+        var page = (end.Value - 1) / PageSize * PageSize;
+        ulong[] starts = page > tail ? [tail, page] : [tail];
+        foreach (var start in starts)
+        {
+            var command = new Command(
+                context.Configuration.Tool("pg_waldump"),
+                [$"--path={directory}", $"--timeline={timeline}", $"--start={new Lsn(start)}", $"--end={end}"]);
+            var result = await context.Runner.RunAsync(command, Timeout, stop).ConfigureAwait(false);
+            if (WalDump.Parse(result.Output, result.Error).Records is [.., var last])
+            {
+                // A record that is cut off at the end would hide behind the checkpoint.
+                return result.Succeeded && last.IsShutdownCheckpoint && IsLastRecord(last.Position, end);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether nothing follows the record. Its aligned length is 120 bytes in PostgreSQL 13 to 18.</summary>
+    private static bool IsLastRecord(Lsn checkpoint, Lsn end)
+    {
+        const ulong CheckpointLength = 120;
+        const ulong LongestPageHeader = 40;
+        var crossesPage = checkpoint.Value / PageSize != (end.Value - 1) / PageSize;
+        return end.Value - checkpoint.Value <= CheckpointLength + (crossesPage ? LongestPageHeader : 0);
+    }
+}
