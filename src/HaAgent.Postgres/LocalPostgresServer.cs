@@ -206,6 +206,9 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) =>
         Task.Run(() => _slotCopy.AskAsync(leader, own, slots, stop), CancellationToken.None);
 
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
+        Task.Run(() => _slotCopy.FetchWalAsync(leader, slot, stop), CancellationToken.None);
+
     public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) =>
         JobAsync(() => _slotCopy.CopyAsync(leader, slots, stop));
 

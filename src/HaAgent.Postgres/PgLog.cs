@@ -6,6 +6,10 @@ namespace HaAgent.Postgres;
 /// <summary>Log events of the local server: 4xxx, and 5300. An id is never reused or renumbered.</summary>
 internal static partial class PgLog
 {
+    [LoggerMessage(EventId = 4920, Level = LogLevel.Information,
+        Message = "Fetching WAL for the logical slot {Slot} from the primary: {Count} segments, from {First}")]
+    public static partial void FetchingSlotWal(ILogger logger, string slot, int count, string first);
+
     [LoggerMessage(EventId = 4001, Level = LogLevel.Information, Message = "PostgreSQL is running (pid {Pid})")]
     public static partial void Running(ILogger logger, int pid);
 

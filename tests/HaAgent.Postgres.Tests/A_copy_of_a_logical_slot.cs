@@ -55,7 +55,11 @@ public class A_copy_of_a_logical_slot
         await using var primary = await TestServer.PrimaryAsync(dynamicConfig: Configuration());
         TestServer.Succeeds(await primary.Server.ChangeSlotsAsync([new SlotChange.CreateLogical("reports", "postgres", "pgoutput")], TestServer.Stop));
         await using var replica = await primary.ReplicaAsync("b", dynamicConfig: Configuration()); // a base backup begins with a WAL file of its own
-        Assert.Contains("does not have the WAL", await ObjectionAsync(), StringComparison.Ordinal);
+        Assert.Equal("", await ObjectionAsync()); // the primary has the WAL
+        var segment = await primary.AskAsync(
+            "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'");
+        File.Delete(Path.Combine(primary.Options.DataDirectory, "pg_wal", segment!));
+        Assert.Contains($"WAL segment {segment}", await ObjectionAsync(), StringComparison.Ordinal);
 
         replica.Server.Configure(replica.Options, []);
         Assert.Contains("wal_level", await ObjectionAsync(), StringComparison.Ordinal);

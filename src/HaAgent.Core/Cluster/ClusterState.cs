@@ -50,6 +50,8 @@ public sealed record ClusterState
 
     public TimelineNumbers Timelines { get; init; } = TimelineNumbers.None;
 
+    public RecreatedSlots RecreatedSlots { get; init; } = RecreatedSlots.None;
+
     public NodeName LeaderName => Leader?.Name ?? NodeName.Nobody;
 
     public bool IsUnlocked => Leader is null;
@@ -125,6 +127,11 @@ public sealed record ConfigDocument(string Json, DcsVersion Version)
 public sealed record FailoverRequest(NodeName Leader, NodeName Candidate, DateTimeOffset? ScheduledAt, DcsVersion Version)
 {
     public static readonly FailoverRequest None = new(NodeName.Nobody, NodeName.Nobody, null, DcsVersion.Absent);
+
+    /// <summary>
+    /// The operator accepts a candidate without copies of the logical slots (<c>allow_slot_loss</c>).
+    /// </summary>
+    public bool AllowSlotLoss { get; init; }
 
     public bool IsPresent => !Leader.IsNobody || !Candidate.IsNobody;
     public bool IsSwitchover => !Leader.IsNobody;

@@ -79,6 +79,7 @@ public enum DcsRecord
     Sync,
     History,
     Status,
+    RecreatedSlots,
     Failsafe,
     Timelines,
 }

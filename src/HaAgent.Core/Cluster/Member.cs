@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -45,6 +46,12 @@ public sealed record Member
 
     /// <summary>The <c>ttl</c> of its lease while it uses such times; null: it does not.</summary>
     public TimeSpan? ShortTtl { get; init; }
+
+    /// <summary>
+    /// The logical slots of which it has a usable copy (<c>haagent.logical_slots</c>); null for a Patroni member, which
+    /// does not report them.
+    /// </summary>
+    public ImmutableArray<string>? UsableLogicalSlots { get; init; }
 
     /// <summary>The lease the key hangs on.</summary>
     public long LeaseId { get; init; }

@@ -78,6 +78,9 @@ internal sealed class Executor(
             case Decision.Fence fence:
                 Fence(v, fence);
                 break;
+            case Decision.NameCandidate named:
+                store.NameCandidate(v, named.Candidate);
+                break;
             case Decision.BeginScheduledSwitchover:
                 store.BeginScheduled(v);
                 break;

@@ -31,10 +31,11 @@ internal sealed class RequestEffects(
                 ticket.Finish(202, "reload scheduled");
                 break;
             case OperatorRequest.Switchover { At: { } at } later:
-                background.Run(ScheduleAsync(v, ticket, FailoverRecordWriter.Write(later.Leader, later.Candidate, at)));
+                var record = FailoverRecordWriter.Write(later.Leader, later.Candidate, at, later.AllowSlotLoss);
+                background.Run(ScheduleAsync(v, ticket, record));
                 break;
             case OperatorRequest.Switchover switchover:
-                Write(v, ticket, switchover.Leader, switchover.Candidate);
+                Write(v, ticket, switchover.Leader, switchover.Candidate, switchover.AllowSlotLoss);
                 break;
             case OperatorRequest.Restart restart:
                 node.Apply(new OperationBegan(Restart.Of(v, id, restart.Timeout)));
@@ -58,7 +59,7 @@ internal sealed class RequestEffects(
                 failsafe.Promise(ticket, promise);
                 break;
             case OperatorRequest.Failover failover:
-                Write(v, ticket, NodeName.Nobody, failover.Candidate);
+                Write(v, ticket, NodeName.Nobody, failover.Candidate, allowSlotLoss: false);
                 break;
         }
     }
@@ -116,10 +117,10 @@ internal sealed class RequestEffects(
         }
     }
 
-    private void Write(NodeView v, Ticket ticket, NodeName leader, NodeName candidate)
+    private void Write(NodeView v, Ticket ticket, NodeName leader, NodeName candidate, bool allowSlotLoss)
     {
         _admitted[ticket.Id] = (v.Cluster?.LeaderName ?? NodeName.Nobody, Written: false);
-        background.Run(WriteAsync(v, ticket, FailoverRecordWriter.Write(leader, candidate, null)));
+        background.Run(WriteAsync(v, ticket, FailoverRecordWriter.Write(leader, candidate, null, allowSlotLoss)));
     }
 
     private async Task ScheduleAsync(NodeView v, Ticket ticket, string value)

@@ -102,10 +102,14 @@ internal sealed class StoreEffects(
     }
 
     /// <summary>Over the version that was seen: a request that was changed or withdrawn meanwhile is not begun.</summary>
-    public void BeginScheduled(NodeView v)
+    public void BeginScheduled(NodeView v) =>
+        NameCandidate(v, v.Cluster!.Failover.Candidate); // the decision is about it
+
+    /// <summary>Rewrites the request as an immediate one for this candidate, unless it has changed meanwhile.</summary>
+    public void NameCandidate(NodeView v, NodeName candidate)
     {
         var request = v.Cluster!.Failover; // the decision is about it
-        var value = FailoverRecordWriter.Write(request.Leader, request.Candidate, null);
+        var value = FailoverRecordWriter.Write(request.Leader, candidate, null, request.AllowSlotLoss);
         Record("failover", () => dcs.WriteAsync(DcsRecord.Failover, value, request.Version, Budget(v), CancellationToken.None));
     }
 

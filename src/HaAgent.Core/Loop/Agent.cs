@@ -61,7 +61,7 @@ public sealed class Agent : IDisposable
         var announcer = new Announcer(parts.Scripts, parts.Settings, _node);
         var upkeep = new UpkeepRunner(parts.Dcs, parts.Postgres, parts.Peers, announcer, _node, _background, parts.Clock, _logger);
         var times = new TimesInForce(parts, _node, _logger);
-        _cycle = new(parts, _node, _jobs, executor, requests, announcer, upkeep, new(parts.Dcs, parts.Postgres, _node, _background, parts.Clock, _logger), new(parts.Postgres, _node, _background, _logger), times, new(parts.Board, parts.Identity, stall, _meter, parts.Clock), _logger);
+        _cycle = new(parts, _node, _jobs, executor, requests, announcer, upkeep, new(parts.Dcs, parts.Postgres, _node, _background, parts.Clock, _logger), new(parts.Postgres, new(parts.Dcs, _logger), _node, _background, _logger), times, new(parts.Board, parts.Identity, stall, _meter, parts.Clock), _logger);
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
         _jobs.Ended += OnJobEnded;

@@ -69,6 +69,9 @@ public abstract record Decision
     /// <summary>The time of a scheduled switchover has come: leave the request without it.</summary>
     public sealed record BeginScheduledSwitchover(Reason Why) : Decision(Why);
 
+    /// <summary>Write a candidate into a switchover request that names none.</summary>
+    public sealed record NameCandidate(NodeName Candidate, Reason Why) : Decision(Why);
+
     /// <summary>The time of the scheduled restart has come: carry it out, or forget it.</summary>
     public sealed record EndSchedule(bool Restart, Reason Why) : Decision(Why);
 

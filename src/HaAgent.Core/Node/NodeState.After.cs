@@ -119,6 +119,7 @@ public sealed partial record NodeState
         SlotsChanged changed => this with { UpkeepDone = UpkeepDone.ChangedSlots(changed.At) },
         SlotsCompared compared => this with { UpkeepDone = UpkeepDone.ComparedSlots(compared.ToCopy) },
         SlotsRefused refused => this with { UpkeepDone = UpkeepDone.Refused(refused.Names) },
+        SlotCopiesVerified verified => this with { UpkeepDone = UpkeepDone.Verified(verified) },
         SlotsMeasured measured => this with { UpkeepDone = UpkeepDone.MeasuredSlots(measured.TooLarge) },
         SlotsRetained retained => this with { UpkeepDone = UpkeepDone.Retains(retained.Slots) },
         CheckpointBegun => this with { UpkeepDone = UpkeepDone.CheckpointIs(CheckpointState.Running) },

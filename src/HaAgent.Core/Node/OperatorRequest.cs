@@ -12,7 +12,9 @@ public abstract record OperatorRequest
 
     /// <summary>POST /switchover, or /failover with a leader named. Empty names: not given.</summary>
     /// <param name="At">Null: now.</param>
-    public sealed record Switchover(NodeName Leader, NodeName Candidate, DateTimeOffset? At = null) : OperatorRequest;
+    /// <param name="AllowSlotLoss">Accept a candidate without copies of the permanent logical slots.</param>
+    public sealed record Switchover(
+        NodeName Leader, NodeName Candidate, DateTimeOffset? At = null, bool AllowSlotLoss = false) : OperatorRequest;
 
     /// <summary>POST /failover to a candidate.</summary>
     public sealed record Failover(NodeName Candidate) : OperatorRequest;

@@ -127,6 +127,8 @@ public enum ReasonId
     RequestNamesOtherLeader,
     RequestNamesSelf,
     RequestNoCandidate,
+    RequestLosesSlots,
+    RequestCandidateChosen,
     RequestNeedsCandidateInPause,
     RequestAwaitsSchedule,
 
@@ -179,6 +181,7 @@ public enum ReasonId
     AnotherIsAhead,
     AnotherReplays,
     AnotherHasPriority,
+    AnotherHasSlots,
     AnotherIsUnheard,
     CandidateShouldLead,
     RequestedCandidate,

@@ -127,6 +127,9 @@ public static class ReasonText
         (ReasonId.RequestNamesOtherLeader, var f) => $"leader name does not match: {f.Node} != {self}",
         (ReasonId.RequestNamesSelf, var f) => $"{f.Text}: I am already the leader, no need to {f.Text}",
         (ReasonId.RequestNoCandidate, var f) => $"{f.Text}: no healthy members found, {f.Text} is not possible",
+        (ReasonId.RequestLosesSlots, var f) => $"{f.Text}",
+        (ReasonId.RequestCandidateChosen, var f) =>
+            $"switchover: choosing {f.Node}, because other members may lack copies of the logical slots",
         (ReasonId.RequestNeedsCandidateInPause, var f) => $"{f.Text}: a specific candidate is required in a paused state",
         (ReasonId.RequestAwaitsSchedule, var f) => $"no action. I am ({self}), the leader with the lock; a switchover is scheduled at {f.Text}",
         (ReasonId.RequestScheduleDue, var f) => $"the switchover that was scheduled at {f.Text} begins",
@@ -188,6 +191,8 @@ public static class ReasonText
             $"following a different leader because i am not the healthiest node ({f.Node} is as far, and my replay is paused)",
         (ReasonId.AnotherHasPriority, var f) =>
             $"following a different leader because i am not the healthiest node ({f.Node} has a higher failover_priority)",
+        (ReasonId.AnotherHasSlots, var f) =>
+            $"following a different leader because i am not the healthiest node ({f.Node} has more logical slots)",
         (ReasonId.AnotherIsUnheard, var f) =>
             $"{f.Node} is alive and may be ahead, but TLS between the two fails, so it cannot be asked: it is waited for until {f.At}",
         (ReasonId.CandidateShouldLead, { Node.IsNobody: true }) =>

@@ -28,6 +28,14 @@ public sealed record SlotsCompared(ImmutableArray<string> ToCopy) : NodeEvent;
 /// <summary>The logical slots that could not be made or copied here at the last try.</summary>
 public sealed record SlotsRefused(ImmutableArray<string> Names) : NodeEvent;
 
+/// <summary>The local copies of logical slots that a consumer could continue from after a promotion.</summary>
+/// <param name="Pid">The postmaster that was checked. A restart voids the result.</param>
+public sealed record SlotCopiesVerified(int Pid, ImmutableArray<string> Names) : NodeEvent
+{
+    /// <summary>The copies whose WAL could not be fetched at the last attempt.</summary>
+    public ImmutableArray<string> Failed { get; init; } = [];
+}
+
 /// <summary>The WAL that slots keep was compared with the room that is left on the disk.</summary>
 /// <param name="TooLarge">The slot that keeps more than that; null: none does.</param>
 public sealed record SlotsMeasured(string? TooLarge) : NodeEvent;

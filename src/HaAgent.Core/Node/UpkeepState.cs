@@ -22,6 +22,9 @@ public sealed record UpkeepState
     /// <summary>Logical slots that could not be made or copied at the last try. After a try with several, some of them may be there.</summary>
     public ImmutableArray<string> SlotsRefused { get; private init; } = [];
 
+    /// <summary>The result of the last check of the local copies of logical slots.</summary>
+    public SlotCopiesVerified VerifiedSlots { get; private init; } = new(0, []);
+
     /// <summary>The slot that keeps more WAL than there is room left on the disk; null: none does.</summary>
     public string? SlotThatFillsDisk { get; private init; }
 
@@ -54,6 +57,8 @@ public sealed record UpkeepState
     internal UpkeepState ComparedSlots(ImmutableArray<string> toCopy) => this with { SlotsToCopy = toCopy };
 
     internal UpkeepState Refused(ImmutableArray<string> slots) => this with { SlotsRefused = slots };
+
+    internal UpkeepState Verified(SlotCopiesVerified slots) => this with { VerifiedSlots = slots };
 
     internal UpkeepState MeasuredSlots(string? tooLarge) => this with { SlotThatFillsDisk = tooLarge };
 

@@ -44,6 +44,13 @@ public sealed partial record Switchover
     [
         .. ChecksOfRequest,
 
+        // The consumer of a logical slot would lose the changes that it has not read yet.
+        new("P71", RefuseSlotLoss),
+
+        // An open election could be won by a member without the slots. All members, Patroni too, respect a named
+        // candidate.
+        new("P72", NameCandidateWithSlots),
+
         // Wait until a replica streams again. Stopping now would lose the commits that none has received yet. A round of questions also looks at the own
         // server anew, which shows who streams.
         new("P74", v => Asked(v) is { } request && v.Sql() is { } sql && AwaitsStreams(v, sql, request)

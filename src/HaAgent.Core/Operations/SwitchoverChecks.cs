@@ -86,8 +86,25 @@ internal static class SwitchoverChecks
         // This node's own answer is what it would answer: it may be the candidate of a failover itself.
         var selfIsGood = peers.Length > outside.Length && v.Postgres.Sql is SqlReading.Answered && !v.Settings.Tags.NoFailover;
         return selfIsGood || outside.Any(peer => IsGood(Candidates.Of(v, peer.Name)))
-            ? new Verdict.Admitted()
+            ? JudgeSlots(v, request, peers)
             : new Verdict.Refused(412, $"{action} is not possible: no good candidates have been found");
+    }
+
+    /// <summary>
+    /// The leader checks this again when it finds the request in the DCS. Here the operator gets the reason.
+    /// </summary>
+    private static Verdict JudgeSlots(NodeView v, RequestView request, ImmutableArray<PeerAddress> peers)
+    {
+        if (request.Request is not OperatorRequest.Switchover { AllowSlotLoss: false })
+        {
+            return new Verdict.Admitted();
+        }
+
+        var candidates = peers.Select(peer => peer.Name)
+            .Where(name => (name == v.Self || IsGood(Candidates.Of(v, name))) && !SyncElection.MayLackCommits(v, name));
+        return SlotCopies.Required(v).WhyRefused([.. candidates]) is { } why
+            ? new Verdict.Refused(412, why)
+            : new Verdict.Admitted();
     }
 
     private static ImmutableArray<PeerAddress> Eligible(ClusterState cluster, NodeName candidate) =>

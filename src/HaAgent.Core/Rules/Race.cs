@@ -69,8 +69,15 @@ internal static class Race
             ? new Wait(new(ReasonId.AnotherIsUnheard, new() { Node = peer, At = since + v.Settings.Ttl }), Again(v))
             : null),
 
+        // Among equal candidates, prefer one with copies of the permanent logical slots.
+        new("R88", YieldToCandidateWithSlots),
+
         new("R90", v => Take(v, ReasonId.Healthiest)),
     ];
+
+    private static Wait? YieldToCandidateWithSlots(NodeView v) => SlotCopies.BetterCandidate(v) is var (name, until)
+        ? new Wait(new(ReasonId.AnotherHasSlots, new() { Node = name }), Instant.Min(until, Again(v)))
+        : null;
 
     private static RaceForLease Take(NodeView v, ReasonId why) => new(new(why, new() { Mine = v.Position() }));
 

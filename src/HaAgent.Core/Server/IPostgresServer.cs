@@ -125,6 +125,11 @@ public interface IPostgresServer : IAsyncDisposable
     /// <param name="own">The physical slot there through which WAL comes to this server.</param>
     Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop);
 
+    /// <summary>Fetches from the primary the WAL that the local copy of a logical slot needs and lacks.</summary>
+    /// <remarks>The replica keeps running. One call takes at most a minute, and the next one continues.</remarks>
+    /// <returns>The state of the copy afterwards. Errors are returned, not thrown.</returns>
+    Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop);
+
     /// <summary>Puts copies of the leader's logical slots in place. No server may run here.</summary>
     Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop);
 

@@ -13,23 +13,36 @@ namespace HaAgent.Core.Upkeep;
 /// Makes the operator's logical slots on the primary. On a replica it moves the copies, and finds out which are missing, and which a subscriber could use after a
 /// promotion. Beside the other upkeep, for PostgreSQL may take minutes for it. And it warns of any slot that fills the disk.
 /// </summary>
-internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node, Background background, ILogger logger)
+internal sealed class LogicalSlotKeeper(
+    IPostgresServer postgres, RecreatedSlotReporter recreated, LiveNode node, Background background, ILogger logger)
 {
     private readonly SlotSafety _safety = new();
     private readonly SlotSpace _space = new(postgres, node, background, logger);
+    private readonly SortedSet<string> _lackingWal = new(StringComparer.Ordinal);
+    private readonly List<string> _failedCopies = [];
+    private (int Pid, bool InRecovery, bool FollowsPrimary) _situation;
     private bool _isBusy;
     private string _complaint = "";
     private string _taken = "";
 
-    /// <summary>Once with each tick, unless the last change is still under way.</summary>
+    /// <summary>Runs at each tick and after a start or a role change, unless the last run is still under way.</summary>
     public void Start(NodeView v)
     {
         _space.Start(v);
-        if (!v.IsTick || _isBusy || !SlotsDuty.MayChange(v) || v.Sql() is not { } sql || v.Postgres.Process is not ServerProcess.Running { Pid: var pid })
+        recreated.Remind(v);
+        if (_isBusy || !SlotsDuty.MayChange(v) || v.Sql() is not { } sql
+            || v.Postgres.Process is not ServerProcess.Running { Pid: var pid })
         {
             return;
         }
 
+        var situation = (pid, sql.InRecovery, v.LeaderIsRunningPrimary());
+        if (!v.IsTick && situation == _situation)
+        {
+            return;
+        }
+
+        _situation = situation;
         if (v.Cluster is not { } cluster || FailsafeView.GoesByMembers(v))
         {
             Work(v, [], sql.InRecovery ? Advances(sql, v.Settings.PermanentSlots, v.State.Failsafe.Passed) : [], leader: null);
@@ -47,10 +60,11 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
         }
         else
         {
-            _safety.Looked(pid, sql.Slots.Where(slot => wanted.Any(slot.Is)));
+            var copies = sql.Slots.Where(slot => slot is { IsLost: false, IsFailover: false } && wanted.Any(slot.Is));
+            _safety.Looked(pid, copies);
         }
 
-        var changes = Changes(v, sql, cluster);
+        var changes = Changes(v, sql, cluster).AddRange(DropsAfterPromotion(v, sql));
         var leader = sql.InRecovery && v.LeaderIsRunningPrimary() && (_safety.IsOpen || WantedSlots.Missing(v).Any()) ? v.LeaderUpstream() : null;
         Work(v, wanted, changes, leader);
     }
@@ -96,6 +110,21 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
     private async Task WorkAsync(NodeView v, ImmutableArray<PermanentSlot> wanted, ImmutableArray<SlotChange> changes, Upstream? leader)
     {
         var (problems, refused) = (new List<string>(), new List<string>());
+        if (leader is not null)
+        {
+            var (complete, fetching) = await FetchWalAsync(v, leader, problems);
+            await CompareAsync(v, wanted, leader, complete, problems, refused);
+
+            // Advancing a copy without its WAL fails, and the copy would be dropped.
+            changes = [.. changes.Where(change => !fetching.Contains(change.Name)), .. Refreshes(v, complete, changes)];
+        }
+
+        if (!await recreated.RecordAsync(v, changes))
+        {
+            problems.Add("the DCS did not confirm the record of the lost slots, so they are not recreated yet");
+            changes = [];
+        }
+
         if (!changes.IsEmpty)
         {
             var changed = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
@@ -109,22 +138,101 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
             postgres.ProbeSoon();
         }
 
-        if (leader is not null)
-        {
-            var there = await postgres.AskSlotsAsync(leader, WantedSlots.SlotOnPrimary(v, v.Cluster!)!, wanted, CancellationToken.None); // or none would be wanted
-            problems.Add(there.Detail);
-            problems.AddRange(there.Slots.Where(slot => slot.Objection.Length > 0 && !v.Sql()!.Slots.Any(copy => copy.Name == slot.Name)).Select(slot => $"{slot.Name} cannot be copied: {slot.Objection}"));
-            refused.AddRange(there.Detail.Length > 0 ? WantedSlots.Missing(v).Select(slot => slot.Name) : there.Slots.Where(slot => slot.Objection.Length > 0).Select(slot => slot.Name));
-            node.Report(new SlotsCompared([.. there.Slots.Where(slot => slot.Objection.Length == 0).Select(slot => slot.Name)]));
-            foreach (var name in _safety.Compared(there, v.Sql()!.Slots)) // looked at before, here and above
-            {
-                SlotLog.IsSafe(logger, name);
-            }
-        }
-
         Report(refused);
         _isBusy = false;
         Complain(string.Join("; ", problems.Where(problem => problem.Length > 0)));
+    }
+
+    /// <returns>The unverified copies that have all their WAL, and the names of those that will get the rest.</returns>
+    private async Task<(List<SlotReading> Complete, List<string> Fetching)> FetchWalAsync(
+        NodeView v, Upstream leader, List<string> problems)
+    {
+        var (complete, fetching) = (new List<SlotReading>(), new List<string>());
+        _failedCopies.Clear();
+        foreach (var copy in v.Sql()!.Slots.Where(slot => _safety.IsUnverified(slot.Name))) // Start has checked it
+        {
+            var fetch = await postgres.FetchSlotWalAsync(leader, copy.Name, CancellationToken.None);
+            if (fetch.Problem.Length > 0)
+            {
+                problems.Add($"the copy of {copy.Name} is not usable: {fetch.Problem}");
+                _failedCopies.Add(copy.Name);
+            }
+
+            if (fetch.State == SlotWalState.Complete)
+            {
+                complete.Add(copy);
+                _lackingWal.Remove(copy.Name);
+            }
+            else if (fetch.State != SlotWalState.Unknown)
+            {
+                _lackingWal.Add(copy.Name);
+            }
+
+            if (fetch.State == SlotWalState.Fetching)
+            {
+                fetching.Add(copy.Name);
+            }
+        }
+
+        return (complete, fetching);
+    }
+
+    private async Task CompareAsync(
+        NodeView v,
+        ImmutableArray<PermanentSlot> wanted,
+        Upstream leader,
+        List<SlotReading> complete,
+        List<string> problems,
+        List<string> refused)
+    {
+        var own = WantedSlots.SlotOnPrimary(v, v.Cluster!)!; // or none would be wanted
+        var there = await postgres.AskSlotsAsync(leader, own, wanted, CancellationToken.None);
+        if (there.Detail.Length > 0)
+        {
+            problems.Add(there.Detail);
+            refused.AddRange(WantedSlots.Missing(v).Select(slot => slot.Name));
+        }
+
+        var present = v.Sql()!.Slots.Select(copy => copy.Name); // Start has checked it
+        foreach (var slot in there.Slots.Where(slot => slot.Objection.Length > 0 && !present.Contains(slot.Name)))
+        {
+            problems.Add($"{slot.Name} cannot be copied: {slot.Objection}");
+            refused.Add(slot.Name);
+        }
+
+        var copyable = there.Slots.Where(slot => slot.Objection.Length == 0).Select(slot => slot.Name);
+        node.Report(new SlotsCompared([.. copyable]));
+        foreach (var name in _safety.Compared(there, complete))
+        {
+            SlotLog.IsSafe(logger, name);
+        }
+    }
+
+    /// <summary>Advances copies that are not yet usable to the position that they already have.</summary>
+    /// <remarks>
+    /// One advance moves <c>catalog_xmin</c> only to its first candidate. A second one moves it as far as the
+    /// primary's.
+    /// Without it, the copy for an idle consumer would never be verified.
+    /// </remarks>
+    private IEnumerable<SlotChange> Refreshes(
+        NodeView v, List<SlotReading> complete, ImmutableArray<SlotChange> planned) =>
+        from copy in complete
+        where !_safety.Usable.Contains(copy.Name) && !planned.Any(change => change.Name == copy.Name)
+        where !copy.Active && copy.ConfirmedFlush <= v.Sql()!.Replayed // Start has checked it
+        select new SlotChange.AdvanceLogical(copy.Name, copy.Database!, copy.ConfirmedFlush);
+
+    /// <summary>
+    /// A copy that was promoted without its WAL can never be read. Dropping it has it recreated and reported.
+    /// </summary>
+    private IEnumerable<SlotChange> DropsAfterPromotion(NodeView v, SqlReading.Answered sql)
+    {
+        _lackingWal.IntersectWith(sql.Slots.Select(slot => slot.Name));
+        if (!sql.InRecovery && v.Paused())
+        {
+            _lackingWal.Clear(); // the operator may restore the WAL by hand
+        }
+
+        return !sql.InRecovery && v.HasKey() ? _lackingWal.Select(name => new SlotChange.Drop(name)) : [];
     }
 
     private void Report(List<string> refused)
@@ -132,6 +240,13 @@ internal sealed class LogicalSlotKeeper(IPostgresServer postgres, LiveNode node,
         if (!refused.SequenceEqual(node.State.UpkeepDone.SlotsRefused))
         {
             node.Report(new SlotsRefused([.. refused]));
+        }
+
+        var (verified, usable) = (node.State.UpkeepDone.VerifiedSlots, _safety.Usable.ToImmutableArray());
+        var isSame = usable.SequenceEqual(verified.Names) && _failedCopies.SequenceEqual(verified.Failed);
+        if (!isSame || (!usable.IsEmpty && verified.Pid != _safety.Pid))
+        {
+            node.Report(new SlotCopiesVerified(_safety.Pid, usable) { Failed = [.. _failedCopies] });
         }
     }
 

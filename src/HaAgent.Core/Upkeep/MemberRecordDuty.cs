@@ -48,6 +48,7 @@ internal static partial class MemberRecordDuty
             PendingRestart = v.State.Server.PendingRestart,
             ScheduledRestart = v.State.ScheduledRestart,
             Pause = v.Settings.Pause,
+            UsableLogicalSlots = SlotCopies.UsableHere(v),
             Copied = v.Postgres.Copied,
             Trouble = Trouble.Of(v),
             ShortTtl = v.State.Store.ShortTimes.InForce ? v.Settings.Ttl : null,

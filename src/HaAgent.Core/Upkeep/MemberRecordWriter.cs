@@ -41,6 +41,9 @@ public sealed record MemberRecordFields
     /// <summary>The <c>ttl</c> that this member uses while times below the peers' minimums are in force; else null.</summary>
     public TimeSpan? ShortTtl { get; init; }
 
+    /// <summary>The logical slots of which this replica has a usable copy.</summary>
+    public ImmutableArray<string> UsableLogicalSlots { get; init; } = [];
+
     /// <summary>How much of a copy is there while it is made; null: none is.</summary>
     public ByteCount? Copied { get; init; }
 
@@ -111,6 +114,11 @@ public static class MemberRecordWriter
         if (fields.ShortTtl is { } ttl)
         {
             about["ttl"] = (long)ttl.TotalSeconds;
+        }
+
+        if (!fields.UsableLogicalSlots.IsEmpty)
+        {
+            about["logical_slots"] = new JsonArray([.. fields.UsableLogicalSlots.Select(name => (JsonNode)name)]);
         }
 
         if (fields.Copied is { } copied)

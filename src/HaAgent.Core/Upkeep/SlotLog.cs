@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
@@ -11,6 +12,16 @@ internal static partial class SlotLog
 
     [LoggerMessage(EventId = 2091, Level = LogLevel.Warning, Message = "The logical replication slot {Slot} was lost and is made anew. Its subscriber has missed changes: copy its tables again")]
     public static partial void MadeAnew(ILogger logger, string slot);
+
+    [LoggerMessage(EventId = 2920, Level = LogLevel.Warning,
+        Message = "The logical slot {Slot} had to be recreated on {Member} at {At}, "
+            + "and its consumer may have missed changes. "
+            + "Resynchronize the consumer, then run haagentctl acknowledge-slot")]
+    public static partial void LossUnacknowledged(ILogger logger, string slot, NodeName member, string at);
+
+    [LoggerMessage(EventId = 2921, Level = LogLevel.Information,
+        Message = "The logical slot {Slot} is no longer reported as recreated")]
+    public static partial void LossCleared(ILogger logger, string slot);
 
     [LoggerMessage(EventId = 2095, Level = LogLevel.Warning, Message = "The replication slot {Slot} keeps {Kept} MB of WAL for its reader, and {Free} MB are free on that disk. When it is full PostgreSQL ends. Let the reader go on, or drop the slot")]
     public static partial void KeepsMuch(ILogger logger, string slot, long kept, long free);

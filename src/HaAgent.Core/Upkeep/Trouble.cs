@@ -42,6 +42,13 @@ internal static class Trouble
             return null;
         }
 
+        var failed = v.State.UpkeepDone.VerifiedSlots.Failed;
+        var unusable = failed.Intersect(sql.Slots.Select(slot => slot.Name)).Except(SlotCopies.UsableHere(v));
+        if (sql.InRecovery && unusable.FirstOrDefault() is { } copy)
+        {
+            return $"its copy of the logical slot {copy} is not usable: {LogSays}";
+        }
+
         var refused = v.State.UpkeepDone.SlotsRefused;
         return WantedSlots.Logical(v, sql, cluster).FirstOrDefault(slot => refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)) is { } missing
                 ? $"the logical slot {missing.Name} cannot be made here: {LogSays}"

@@ -36,6 +36,9 @@ internal sealed class RoleChange : IAsyncDisposable
     public ClusterState Cluster { get; }
     public ClusterConfig Config { get; }
 
+    /// <summary>The operator accepts a candidate without copies of the permanent logical slots.</summary>
+    public bool AllowSlotLoss { get; set; }
+
     /// <summary>Reads the cluster and shows it.</summary>
     public static async Task<RoleChange> BeginAsync(CtlContext ctl, string action, ParsedArguments args, CancellationToken stop)
     {
@@ -85,6 +88,23 @@ internal sealed class RoleChange : IAsyncDisposable
         }
     }
 
+    /// <summary>Repeats the leader's check, because a Patroni leader does not make it.</summary>
+    /// <param name="candidate">Null if none was named.</param>
+    /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
+    public void CheckSlots(string? candidate)
+    {
+        if (AllowSlotLoss || Config.Settings is not { } settings)
+        {
+            return;
+        }
+
+        var names = (candidate is null ? Candidates() : [candidate]).Select(name => new NodeName(name));
+        if (RequiredSlots.Published(Cluster, settings).WhyRefused([.. names]) is { } why)
+        {
+            throw new CtlException(why);
+        }
+    }
+
     /// <exception cref="CtlException">The operator said no.</exception>
     public async Task ConfirmAsync(DateTimeOffset? at, CancellationToken stop)
     {
@@ -111,6 +131,11 @@ internal sealed class RoleChange : IAsyncDisposable
         if (at is { } time)
         {
             body["scheduled_at"] = IsoTime.Text(time);
+        }
+
+        if (AllowSlotLoss)
+        {
+            body[FailoverRecordWriter.AllowSlotLoss] = true;
         }
 
         var member = Cluster.LeaderMember ?? Cluster.Find(new(candidate ?? ""))
@@ -160,7 +185,8 @@ internal sealed class RoleChange : IAsyncDisposable
     private async Task FallBackAsync(Member? leader, string? candidate, DateTimeOffset? at, CancellationToken stop)
     {
         Ctl.Terminal.Line($"{Ctl.Timestamp(5)} Could not {_action} using Patroni api, falling back to DCS");
-        var request = FailoverRecordWriter.Write(leader?.Name ?? NodeName.Nobody, new(candidate ?? ""), at);
+        var request = FailoverRecordWriter.Write(
+            leader?.Name ?? NodeName.Nobody, new(candidate ?? ""), at, AllowSlotLoss);
         if (await _store.WriteFailoverAsync(request, stop).ConfigureAwait(false) != WriteOutcome.Written)
         {
             throw new CtlException($"The store did not confirm the {_action} request: see the list command, then try again.");

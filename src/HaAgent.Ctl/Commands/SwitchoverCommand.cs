@@ -14,15 +14,24 @@ internal sealed class SwitchoverCommand : CtlCommand
     private static readonly OptionSpec Scheduled =
         new(["--scheduled"], OptionKind.Text, "When, in an unambiguous format (e.g. ISO 8601); or now.", "TIME");
 
+    private static readonly OptionSpec AllowSlotLoss = new(
+        ["--allow-slot-loss"],
+        OptionKind.Flag,
+        "Accept a candidate without a usable copy of a permanent logical slot. Its consumer misses unread changes.");
+
     public override CommandSpec Spec { get; } = new("switchover", "Hand the leader's role over to another member.",
         [CommonOptions.OptionalCluster],
-        [CommonOptions.Group, Leader, RoleChange.CandidateOption, Scheduled, CommonOptions.Force, CommonOptions.Help])
+        [
+            CommonOptions.Group, Leader, RoleChange.CandidateOption, Scheduled, AllowSlotLoss,
+            CommonOptions.Force, CommonOptions.Help,
+        ])
     {
         Topic = CommandTopic.Lead,
         Details =
         [
             "The leader stops cleanly and hands over: nothing that was committed is lost. What is not given is "
                 + "asked for.",
+            "A candidate that lacks a usable copy of a permanent logical slot is refused, also with --force.",
             "The exit code is 0 also when the cluster refuses: look for \"Successfully switched over\".",
         ],
         Examples =
@@ -48,6 +57,12 @@ internal sealed class SwitchoverCommand : CtlCommand
         if (at is not null && change.Config.IsPaused)
         {
             throw new CtlException("Can't schedule switchover in the paused state");
+        }
+
+        change.AllowSlotLoss = args.Has(AllowSlotLoss);
+        if (at is null)
+        {
+            change.CheckSlots(candidate); // the leader checks a scheduled switchover when it is due
         }
 
         if (!force)

@@ -23,5 +23,9 @@ internal sealed class ClusterConfig
 
     public bool IsStandbyCluster => StandbyCluster.In(_config) is not null;
 
+    /// <summary>The settings as an agent reads them; null if an agent would reject them.</summary>
+    public HaSettings? Settings =>
+        (HaSettingsReader.Read(_config, new(null, null, HasBootstrap: false)) as HaSettingsReading.Accepted)?.Settings;
+
     public static ClusterConfig Of(ClusterState cluster) => new(cluster.Config is { } stored ? StoredConfig.Parse(stored) : []);
 }

@@ -100,6 +100,12 @@ internal sealed class MemberTable
             yield return (new("Tags"), Tags);
         }
 
+        if (!_format.IsTable() && !_cluster.RecreatedSlots.Slots.IsEmpty)
+        {
+            var names = string.Join(", ", _cluster.RecreatedSlots.Slots.Select(slot => slot.Name));
+            yield return (new("Recreated slots"), _ => names);
+        }
+
         // In a table it would make every row too long.
         if (!_format.IsTable() && _members.Any(member => member.Trouble.Length > 0))
         {
@@ -171,9 +177,15 @@ internal sealed class MemberTable
         }
     }
 
+    private string RecreatedSlotRemark(RecreatedSlot slot) =>
+        $" Logical slot {slot.Name} had to be recreated on {slot.Member} at {slot.At}:"
+        + " its consumer may have missed changes."
+        + $" Resynchronize it, then run \"haagentctl acknowledge-slot {_name} {slot.Name}\"\n";
+
     private string Footer()
     {
         var footer = (_config.IsPaused ? " Maintenance mode: on\n" : "")
+            + string.Concat(_cluster.RecreatedSlots.Slots.Select(RecreatedSlotRemark))
             + string.Concat(_members.SelectMany(Remarks));
         if (_cluster.Failover is not { IsPresent: true, ScheduledAt: { } at } request)
         {

@@ -28,6 +28,9 @@ internal sealed class EtcdClusterStore(EtcdOptions options, TimeProvider clock) 
     public Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken stop) =>
         _client.WriteAsync(DcsRecord.Failover, FailoverRecordWriter.Cleared, expected, Deadline, stop);
 
+    public Task<WriteOutcome> WriteRecreatedSlotsAsync(string json, DcsVersion expected, CancellationToken stop) =>
+        _client.WriteAsync(DcsRecord.RecreatedSlots, json, expected, Deadline, stop);
+
     public Task<WriteOutcome> DeleteAsync(CancellationToken stop) => _client.DeleteClusterAsync(Deadline, stop);
 
     public Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken stop) =>

@@ -15,6 +15,9 @@ internal interface IClusterStore : IAsyncDisposable
     /// <summary>Takes a failover request back if it is still the one that was read.</summary>
     Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken stop);
 
+    /// <summary>Writes the list of recreated slots if it is still the one that was read.</summary>
+    Task<WriteOutcome> WriteRecreatedSlotsAsync(string json, DcsVersion expected, CancellationToken stop);
+
     /// <summary>Deletes everything that the store holds of this cluster.</summary>
     Task<WriteOutcome> DeleteAsync(CancellationToken stop);
 

@@ -29,6 +29,7 @@ public static class ClusterStateParser
             Sync = Find(DcsKeys.Sync) is { } sync ? SyncRecord.Read(sync) : SyncState.Off,
             History = Find(DcsKeys.History) is { } history ? HistoryRecord.Read(history) : null,
             Status = StatusRecord.Read(Find(DcsKeys.Status), Find(DcsKeys.LegacyOptime)),
+            RecreatedSlots = RecreatedSlotsRecord.Read(Find(DcsKeys.RecreatedSlots)),
             Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe) : null,
             FailsafeVersion = new(Find(DcsKeys.Failsafe)?.ModRevision ?? 0),
             Timelines = Find(DcsKeys.Timelines) is { } timelines ? TimelineNumbersRecord.Read(timelines) : TimelineNumbers.None,

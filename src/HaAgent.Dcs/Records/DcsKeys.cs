@@ -19,6 +19,8 @@ public sealed class DcsKeys
     /// <summary>In a folder that only HaAgent uses: Patroni ignores unknown keys and will never use this name.</summary>
     internal const string Timelines = "haagent/timelines";
 
+    internal const string RecreatedSlots = "haagent/recreated_slots";
+
     /// <summary>Where leaders before Patroni 2.1 wrote their position; read when <c>status</c> is missing.</summary>
     internal const string LegacyOptime = "optime/leader";
 
@@ -48,6 +50,7 @@ public sealed class DcsKeys
         DcsRecord.Sync => Sync,
         DcsRecord.History => History,
         DcsRecord.Status => Status,
+        DcsRecord.RecreatedSlots => RecreatedSlots,
         DcsRecord.Failsafe => Failsafe,
         DcsRecord.Timelines => Timelines,
         _ => throw new System.Diagnostics.UnreachableException(),

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 
 namespace HaAgent.Dcs.Records;
 
@@ -16,7 +17,10 @@ internal static class FailoverRecord
                 Leader: new(record.Text("leader") ?? ""),
                 Candidate: new(record.Text("member") ?? ""),
                 ScheduledAt: Time(record.Text("scheduled_at")),
-                version);
+                version)
+            {
+                AllowSlotLoss = record.Bool(FailoverRecordWriter.AllowSlotLoss) ?? false,
+            };
         }
 
         // "leader:candidate", as the first versions wrote it; any other JSON holds no request.

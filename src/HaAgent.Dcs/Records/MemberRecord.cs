@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
@@ -47,6 +48,7 @@ internal static class MemberRecord
         CheckpointAfterPromote = record.Bool("checkpoint_after_promote"),
         Pause = record.Bool("pause") ?? false,
         PendingRestart = record.Bool("pending_restart") ?? false,
+        UsableLogicalSlots = Own(record) is { } about ? UsableLogicalSlots(about) : null,
         CanKeepShortTimes = Own(record) is { } own && CanKeepShortTimes(own),
         ShortTtl = TolerantJson.Integer(Own(record)?.Field("ttl")) is { } seconds and > 0 and < int.MaxValue
             ? TimeSpan.FromSeconds(seconds)
@@ -55,6 +57,11 @@ internal static class MemberRecord
 
     /// <summary>Fields that only HaAgent writes.</summary>
     private static JsonElement? Own(JsonElement record) => record.Structure("haagent", JsonValueKind.Object);
+
+    private static ImmutableArray<string> UsableLogicalSlots(JsonElement own) =>
+        own.Structure("logical_slots", JsonValueKind.Array) is { } names
+            ? [.. names.EnumerateArray().Select(name => TolerantJson.Text(name)).OfType<string>()]
+            : [];
 
     private static bool CanKeepShortTimes(JsonElement own) =>
         own.Structure("features", JsonValueKind.Array) is { } features

@@ -12,6 +12,7 @@ namespace HaAgent.Postgres.Rejoin;
 internal sealed class LogicalSlotCopy(ServerContext context)
 {
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(60);
 
     public async Task<LeaderSlots> AskAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop)
     {
@@ -25,7 +26,8 @@ internal sealed class LogicalSlotCopy(ServerContext context)
             {
                 if (rows.Find(row => Is(row, slot)) is { } row && Xid(row[3]) is { } catalogXmin)
                 {
-                    var objection = await ObjectionAsync(slot, (string?)row[4], places, stop).ConfigureAwait(false);
+                    var objection = await ObjectionAsync(leader, slot, (string?)row[4], places, stop)
+                        .ConfigureAwait(false);
                     places += objection is null ? 1 : 0;
                     found.Add(new(slot.Name, catalogXmin, objection ?? ""));
                 }
@@ -64,10 +66,50 @@ internal sealed class LogicalSlotCopy(ServerContext context)
             return null;
         });
 
+    /// <inheritdoc cref="IPostgresServer.FetchSlotWalAsync"/>
+    public async Task<SlotWalFetch> FetchWalAsync(Upstream leader, string slot, CancellationToken stop)
+    {
+        SlotWal? wal = null;
+        var problem = await Steps.TryAsync(async () =>
+        {
+            if (await ReadRangeAsync(slot, stop).ConfigureAwait(false) is not var (restart, replayed))
+            {
+                return null;
+            }
+
+            var session = await ConnectAsync(leader, FetchTimeout, stop).ConfigureAwait(false);
+            await using (session.ConfigureAwait(false))
+            {
+                wal = new(context, session, restart, replayed);
+                return await wal.FetchAsync(slot, FetchTimeout / 2).ConfigureAwait(false);
+            }
+        }).ConfigureAwait(false);
+        return new(wal?.State ?? SlotWalState.Unknown, problem ?? "");
+    }
+
+    /// <returns>Null if the slot is gone or invalidated, or if replay has not reached it yet.</returns>
+    private async Task<(Lsn Restart, Lsn Replayed)?> ReadRangeAsync(string slot, CancellationToken stop)
+    {
+        var session = await context.ConnectAsync(Within, stop).ConfigureAwait(false);
+        await using (session.ConfigureAwait(false))
+        {
+            var rows = await session.QueryAsync(PostgresQueries.SlotRestartAndReplay, slot).ConfigureAwait(false);
+            if (rows is not [[string from, string to]]
+                || !Lsn.TryParse(from, out var restart)
+                || !Lsn.TryParse(to, out var replayed))
+            {
+                return null;
+            }
+
+            return restart <= replayed ? (restart, replayed) : null;
+        }
+    }
+
     /// <summary>PostgreSQL would not start with some of these, and of the others nobody would get a row.</summary>
     /// <param name="places">So many others are to be copied with it.</param>
     /// <returns>Null: it can be copied. Empty: it is here already.</returns>
-    private async Task<string?> ObjectionAsync(PermanentSlot slot, string? restart, int places, CancellationToken stop)
+    private async Task<string?> ObjectionAsync(
+        Upstream leader, PermanentSlot slot, string? restart, int places, CancellationToken stop)
     {
         if (context.Configuration.Parameters(isPrimary: false).GetValueOrDefault("wal_level") != "logical")
         {
@@ -79,7 +121,8 @@ internal sealed class LogicalSlotCopy(ServerContext context)
             var session = await context.ConnectAsync(Within, stop).ConfigureAwait(false);
             await using (session.ConfigureAwait(false))
             {
-                if (await session.QueryAsync(PostgresQueries.RoomForSlot, slot.Name).ConfigureAwait(false) is not [[bool isThere, int room, long segment, string oldest]] || isThere)
+                var rows = await session.QueryAsync(PostgresQueries.RoomForSlot, slot.Name).ConfigureAwait(false);
+                if (rows is not [[false, int room, string replay]])
                 {
                     return "";
                 }
@@ -89,9 +132,14 @@ internal sealed class LogicalSlotCopy(ServerContext context)
                     return "max_replication_slots is used up";
                 }
 
-                if (!Lsn.TryParse(restart, out var from) || string.CompareOrdinal(SegmentOf(from, segment), oldest) < 0)
+                if (!Lsn.TryParse(restart, out var from) || !Lsn.TryParse(replay, out var replayed))
                 {
-                    return "this server does not have the WAL that its subscriber still needs";
+                    return "the slot of the primary has lost its WAL";
+                }
+
+                if (await WalObjectionAsync(leader, from, replayed, stop).ConfigureAwait(false) is { } objection)
+                {
+                    return objection;
                 }
 
                 await session.ExecuteAsync(PostgresQueries.Load(slot.Plugin!)).ConfigureAwait(false); // a logical slot has one
@@ -100,25 +148,35 @@ internal sealed class LogicalSlotCopy(ServerContext context)
         }).ConfigureAwait(false);
     }
 
-    private async Task<List<object?[]>> QueryAsync(Upstream leader, string query, IEnumerable<string> names, CancellationToken stop)
+    /// <summary>A copy costs a restart, so check first that its WAL could be fetched afterwards.</summary>
+    private async Task<string?> WalObjectionAsync(Upstream leader, Lsn restart, Lsn replayed, CancellationToken stop)
+    {
+        var session = await ConnectAsync(leader, Within, stop).ConfigureAwait(false);
+        await using (session.ConfigureAwait(false))
+        {
+            var wal = new SlotWal(context, session, restart, replayed);
+            return (await wal.FindGapAsync().ConfigureAwait(false)).Problem;
+        }
+    }
+
+    private Task<SqlSession> ConnectAsync(Upstream leader, TimeSpan timeout, CancellationToken stop)
     {
         if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
         {
             throw new FormatException($"the conn_url of {leader.Name} is '{leader.ConnUrl}'");
         }
 
-        var session = await SqlSession.OpenAsync(context.Connections.ForRewind(address), context.Clock, Within, stop).ConfigureAwait(false);
+        return SqlSession.OpenAsync(context.Connections.ForRewind(address), context.Clock, timeout, stop);
+    }
+
+    private async Task<List<object?[]>> QueryAsync(
+        Upstream leader, string query, IEnumerable<string> names, CancellationToken stop)
+    {
+        var session = await ConnectAsync(leader, Within, stop).ConfigureAwait(false);
         await using (session.ConfigureAwait(false))
         {
             return await session.QueryAsync(query, string.Join(',', names)).ConfigureAwait(false);
         }
-    }
-
-    /// <summary>The name of its WAL file, without the timeline.</summary>
-    private static string SegmentOf(Lsn position, long segment)
-    {
-        var (number, perLog) = (position.Value / (ulong)segment, 0x1_0000_0000UL / (ulong)segment);
-        return string.Create(CultureInfo.InvariantCulture, $"{number / perLog:X8}{number % perLog:X8}");
     }
 
     private static bool Is(object?[] row, PermanentSlot slot) => (slot.Name, slot.Database, slot.Plugin) == ((string?)row[0], (string?)row[1], (string?)row[2]);

@@ -93,13 +93,30 @@ internal static class PostgresQueries
           FROM pg_replication_slots WHERE NOT pg_is_in_recovery() AND plugin IS NOT NULL AND slot_name = ANY (string_to_array($1, ','))
         """;
 
-    /// <summary>Is there a slot of this name, how many could be added, how large is a WAL file, and which is the oldest (without its timeline)?</summary>
+    /// <summary>Whether a slot of this name exists, how many more could be added, and the replay LSN.</summary>
     public const string RoomForSlot = """
         SELECT EXISTS (SELECT 1 FROM pg_replication_slots WHERE slot_name = $1),
                current_setting('max_replication_slots')::int4 - (SELECT count(*) FROM pg_replication_slots)::int4,
-               (SELECT setting::int8 FROM pg_settings WHERE name = 'wal_segment_size'),
-               (SELECT min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$')
+               pg_last_wal_replay_lsn()::text
         """;
+
+    /// <summary>The <c>restart_lsn</c> of a slot on a standby, and the replay LSN.</summary>
+    public const string SlotRestartAndReplay = """
+        SELECT restart_lsn::text, pg_last_wal_replay_lsn()::text FROM pg_replication_slots WHERE slot_name = $1
+        """;
+
+    /// <summary>The timeline of a primary (8 hexadecimal digits) and its WAL segment size in bytes.</summary>
+    public const string WalLayout = """
+        SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8), setting::int8
+          FROM pg_settings WHERE name = 'wal_segment_size'
+        """;
+
+    /// <summary>The names in the folder $1 of the data directory.</summary>
+    public const string ListFolder = "SELECT pg_ls_dir($1::text, false, false)";
+
+    /// <summary>At most $3 bytes of the file $1, from the offset $2. Fails if the file does not exist.</summary>
+    public const string ReadFileChunk =
+        "SELECT pg_read_binary_file($1::text, ($2::text)::bigint, ($3::text)::bigint, false)";
 
     public const string DropSlot = "SELECT pg_drop_replication_slot(($1::text)::name)::text";
 

@@ -28,6 +28,7 @@ internal static class OwnMetrics
         metrics.Histogram("haagent_dcs_round_trip_seconds", "How long the store took to answer a request.", process.StoreRoundTrips);
         metrics.Gauge("haagent_guard_state", "What the lease guard does.", Number(GuardState(status?.Guard)), "Values: 0=off, 1=watching, 2=missing, 3=fired");
         WriteSlots(metrics, status?.Postgres.Sql as SqlReading.Answered);
+        WriteRecreatedSlots(metrics, status);
         metrics.Gauge("haagent_watchdog_state", "What the host's watchdog device does.", Number(WatchdogState(status?.Guard)),
             "Values: 0=not active, 1=active, 2=required and not usable");
         metrics.Gauge("haagent_commits_delayed", "Value is 1 while commits wait because no synchronous standby is left, and strict mode is on.",
@@ -50,6 +51,20 @@ internal static class OwnMetrics
     private static void WriteSlots(MetricsText metrics, SqlReading.Answered? sql) => metrics.Labelled(
         "haagent_slot_kept_bytes", "gauge", "WAL that a replication slot keeps for its reader.", "slot",
         (sql?.Slots ?? []).Where(slot => slot.Restart.IsKnown).Select(slot => (slot.Name, Number((long)(sql!.Position.Value - Math.Min(slot.Restart.Value, sql.Position.Value)))))); // there are slots
+
+    private static void WriteRecreatedSlots(MetricsText metrics, NodeStatus? status)
+    {
+        var recreated = (status?.LastCluster?.RecreatedSlots.Slots ?? []).Select(slot => slot.Name).ToList();
+        var configured = (status?.Settings.PermanentSlots ?? [])
+            .Where(slot => !slot.IsPhysical)
+            .Select(slot => slot.Name);
+        metrics.Labelled(
+            "haagent_logical_slot_recreated",
+            "gauge",
+            "Value is 1 from the loss of a permanent logical slot until an operator acknowledges it.",
+            "slot",
+            configured.Union(recreated).Select(name => (name, recreated.Contains(name) ? "1" : "0")));
+    }
 
     private static void WriteLoop(MetricsText metrics, LoopFigures figures)
     {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Node;
 
 namespace HaAgent.Rest;
@@ -35,10 +36,18 @@ internal static class SwitchoverBody
             return new(null, code, text, isRenamed);
         }
 
+        body.TryGetProperty(FailoverRecordWriter.AllowSlotLoss, out var flag);
+        var allowSlotLoss = flag.ValueKind == JsonValueKind.True;
+        if (!allowSlotLoss
+            && flag.ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined))
+        {
+            return new(null, 400, $"allow_slot_loss must be true or false, not {flag.GetRawText()}", isRenamed);
+        }
+
         DateTimeOffset? at = scheduledAt.Length > 0 && LenientTimestamp.TryParse(scheduledAt, out var read) == TimestampReading.Understood ? read : null;
         return new(
                 isSwitchover
-                    ? new OperatorRequest.Switchover(new(leader), new(candidate), at)
+                    ? new OperatorRequest.Switchover(new(leader), new(candidate), at, allowSlotLoss)
                     : new OperatorRequest.Failover(new(candidate)),
                 0, "", isRenamed);
     }

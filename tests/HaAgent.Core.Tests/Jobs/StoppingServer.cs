@@ -131,6 +131,9 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
 
     public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
 
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
+        throw NotAsked();
+
     public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
 
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => throw NotAsked();

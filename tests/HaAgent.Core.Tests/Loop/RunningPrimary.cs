@@ -102,6 +102,9 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
 
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
+        throw NotAsked();
+
     public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
 
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => throw NotAsked();

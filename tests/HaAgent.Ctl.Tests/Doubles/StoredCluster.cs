@@ -74,6 +74,14 @@ internal sealed class StoredCluster : IClusterStore
             : Task.FromResult(WriteOutcome.Refused);
     }
 
+    public Task<WriteOutcome> WriteRecreatedSlotsAsync(string json, DcsVersion expected, CancellationToken stop)
+    {
+        BeforeWrite?.Invoke(this);
+        return _keys.GetValueOrDefault("haagent/recreated_slots").Revision == expected.Value
+            ? Written("haagent/recreated_slots", json)
+            : Task.FromResult(WriteOutcome.Refused);
+    }
+
     public Task<WriteOutcome> DeleteAsync(CancellationToken stop)
     {
         if (DeletionAnswer == WriteOutcome.Written)

@@ -234,6 +234,9 @@ internal sealed class SimPostgres : IPostgresServer
 
     public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => _rejoin.AskSlotsAsync(leader, own, slots, stop);
 
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
+        _rejoin.FetchSlotWalAsync(leader, slot, stop);
+
     public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) =>
         StepAsync(() => _rejoin.CopySlotsAsync(leader, slots, stop));
 

@@ -79,9 +79,32 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         var problem = await sql.RemoteAsync(leader.ConnUrl, Within, run => answer = new(
             "",
             run.IsInRecovery ? [] : [.. slots.Where(slot => run.Server.Directory.Slots.GetValueOrDefault(slot.Name)?.IsPhysical == false).Select(slot => new LeaderSlot(
-                slot.Name, 1, run.Server.Directory.Slots[slot.Name].Restart < Directory.Oldest ? "the WAL that its subscriber needs is not here" : ""))],
+                slot.Name, 1,
+                run.Server.Directory.Slots[slot.Name].Restart < Lsn.Min(Directory.Oldest, run.Server.Directory.Oldest)
+                    ? "its WAL is gone" : ""))],
             run.Server.Directory.Slots.ContainsKey(own) ? 1 : null), stop).ConfigureAwait(false);
         return problem is null ? answer : LeaderSlots.Unknown(problem);
+    }
+
+    public async Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string name, CancellationToken stop)
+    {
+        await side.Hop().ConfigureAwait(false);
+        var oldestThere = Lsn.Unknown;
+        var problem = await sql.RemoteAsync(
+            leader.ConnUrl, Within, run => oldestThere = run.Server.Directory.Oldest, stop).ConfigureAwait(false);
+        if (problem is not null || side.Process is ServerProcess.None
+            || !Directory.Slots.TryGetValue(name, out var slot))
+        {
+            return new(SlotWalState.Unknown, problem ?? "");
+        }
+
+        if (slot.Restart < Lsn.Min(Directory.Oldest, oldestThere))
+        {
+            return new(SlotWalState.Unavailable, "its WAL is gone");
+        }
+
+        Directory.Oldest = Lsn.Min(Directory.Oldest, slot.Restart);
+        return new(SlotWalState.Complete);
     }
 
     /// <returns>What failed; null: done.</returns>

@@ -89,6 +89,9 @@ internal static class Deeds
     private static readonly ImmutableHashSet<Deed> Unreached =
     [
         .. Each<Decision.Exit>(NameTaken),
+        .. Each<Decision.ClearFailover>(RequestLosesSlots),
+        .. Each<Decision.NameCandidate>(RequestCandidateChosen),
+        .. Each<Decision.Wait>(AnotherHasSlots),
         .. Each<Decision.Fence>(WatchdogUnusable, HasPromised, NotInFailsafe),
         .. Each<Decision.ReleaseLease>(UnsupportedSettings, WatchdogUnusable, HasPromised, StandbyHandsOver),
         .. Each<Decision.Wait>(NotInFailsafe, HandOverAwaitExit, DivergedAndLeft, PositionUnknown, UnsupportedSettings, WatchdogUnusable,

@@ -111,6 +111,9 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 
     public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
 
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
+        throw NotAsked();
+
     public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
 
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => throw NotAsked();

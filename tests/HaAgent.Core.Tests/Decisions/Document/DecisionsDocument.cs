@@ -35,6 +35,7 @@ internal sealed class DecisionsDocument(RuleSource source, IEnumerable<Example> 
         [typeof(Decision.AskConsent)] = "Asks every member whether this primary may go on without the store",
         [typeof(Decision.Fence)] = "Fences: ends writing here, whatever it costs",
         [typeof(Decision.BeginScheduledSwitchover)] = "Takes the time out of the request in the store, so that it begins",
+        [typeof(Decision.NameCandidate)] = "Writes a candidate into the switchover request",
         [typeof(Decision.EndSchedule)] = "Begins the scheduled restart, or forgets it",
         [typeof(JobSpec.StopForRestart)] = "Stops PostgreSQL in order to start it again",
         [typeof(Decision.ReserveTimeline)] = "Tells the store which number the next timeline will have",

@@ -17,6 +17,7 @@ public class Every_rule
         .. Examples_of_a_server_that_is_not_up.All,
         .. Examples_of_a_primary_and_of_pause.All,
         .. Examples_of_a_replica.All,
+        .. LogicalSlotExamples.All,
         .. Examples_of_a_standby_cluster.All,
     ];
 

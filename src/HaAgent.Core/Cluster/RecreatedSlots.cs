@@ -1,0 +1,35 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Cluster;
+
+/// <summary>A permanent logical slot that was lost, so that the primary had to create it again.</summary>
+/// <param name="Member">The primary at that time.</param>
+/// <param name="At">When it found the slot missing, in ISO 8601.</param>
+public sealed record RecreatedSlot(string Name, NodeName Member, string At);
+
+/// <summary>The key <c>haagent/recreated_slots</c>: the losses that no operator has acknowledged yet.</summary>
+public sealed record RecreatedSlots(ImmutableArray<RecreatedSlot> Slots, DcsVersion Version)
+{
+    public static readonly RecreatedSlots None = new([], DcsVersion.Absent);
+
+    public bool Contains(string name) => Slots.Any(slot => slot.Name == name);
+
+    /// <summary>
+    /// The value of the key, for example <c>{"reports":{"member":"b","at":"2030-01-01T03:00:00+00:00"}}</c>.
+    /// </summary>
+    /// <param name="slots">With distinct names.</param>
+    public static string Write(IEnumerable<RecreatedSlot> slots)
+    {
+        ArgumentNullException.ThrowIfNull(slots);
+        var record = new JsonObject();
+        foreach (var slot in slots)
+        {
+            record[slot.Name] = new JsonObject { ["member"] = slot.Member.Value, ["at"] = slot.At };
+        }
+
+        return JsonText.Compact(record);
+    }
+}

@@ -1,0 +1,60 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Cluster;
+
+/// <summary>
+/// The permanent logical slots that the next primary should have, and which members have copies of them.
+/// </summary>
+/// <remarks>Only the member records in the DCS count, so all members come to the same result.</remarks>
+/// <param name="names">The names of the slots.</param>
+public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> names)
+{
+    /// <summary>The configured logical slots whose position the last leader has published in <c>/status</c>.</summary>
+    public static RequiredSlots Published(ClusterState cluster, HaSettings settings)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        ArgumentNullException.ThrowIfNull(settings);
+        if (!settings.UseSlots || settings.Standby is not null)
+        {
+            return new(cluster, []);
+        }
+
+        var memberSlots = cluster.Members.Select(member => member.Name.SlotName()).Concat(cluster.Status.RetainSlots);
+        var logical = settings.PermanentSlots.Where(slot => !slot.IsPhysical).Select(slot => slot.Name);
+        return new(cluster, [.. logical.Except(memberSlots).Where(cluster.Status.Slots.ContainsKey)]);
+    }
+
+    /// <summary>The slots that a member is known to lack. Empty for a member that does not report its copies.</summary>
+    public ImmutableArray<string> MissingOn(NodeName member) =>
+        cluster.Find(member)?.UsableLogicalSlots is { } usable ? names.RemoveRange(usable) : [];
+
+    /// <summary>Orders candidates; lower is better.</summary>
+    /// <returns>
+    /// 0 with all copies, 1 if that is unknown (Patroni), otherwise 1 plus the number of missing copies.
+    /// </returns>
+    public int Rank(NodeName member)
+    {
+        var missing = MissingOn(member).Length;
+        var isUnknown = !names.IsEmpty && cluster.Find(member)?.UsableLogicalSlots is null;
+        return missing > 0 || isUnknown ? 1 + missing : 0;
+    }
+
+    /// <summary>Checks a switchover to any one of these candidates.</summary>
+    /// <returns>Why it is refused, for the operator; null if one of them qualifies, or if there is none.</returns>
+    public string? WhyRefused(IReadOnlyCollection<NodeName> candidates)
+    {
+        ArgumentNullException.ThrowIfNull(candidates);
+        if (candidates.Count == 0 || candidates.Any(name => MissingOn(name).IsEmpty))
+        {
+            return null;
+        }
+
+        var lacks = candidates.Select(name =>
+            $"{name} has no usable copy of the logical slot {string.Join(", ", MissingOn(name))}");
+        return $"switchover is not possible: {string.Join("; ", lacks)}. "
+            + "Wait for the copy, or accept the loss of unread changes "
+            + "with --allow-slot-loss (REST API: allow_slot_loss)";
+    }
+}

@@ -1,0 +1,21 @@
+namespace HaAgent.Core.Server;
+
+/// <summary>Whether a replica has the WAL from the <c>restart_lsn</c> of its copy of a logical slot onwards.</summary>
+public enum SlotWalState
+{
+    /// <summary>It could not be checked, or the replica has not yet replayed up to the slot.</summary>
+    Unknown,
+
+    /// <summary>The replica has all WAL segments and auxiliary files that decoding needs.</summary>
+    Complete,
+
+    /// <summary>Segments are missing, and the primary still has them.</summary>
+    Fetching,
+
+    /// <summary>Segments are missing that the primary does not have either.</summary>
+    Unavailable,
+}
+
+/// <summary>The result of one attempt to fetch the WAL that a copy of a logical slot needs.</summary>
+/// <param name="Problem">What went wrong, for the log; empty if nothing did.</param>
+public sealed record SlotWalFetch(SlotWalState State, string Problem = "");

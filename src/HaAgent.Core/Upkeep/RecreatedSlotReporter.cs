@@ -1,0 +1,69 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Upkeep;
+
+/// <summary>Records lost logical slots in the DCS, and logs them until an operator acknowledges the loss.</summary>
+internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
+{
+    private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(10);
+
+    private ImmutableArray<RecreatedSlot> _logged = [];
+    private Instant _nextReminder;
+
+    /// <summary>
+    /// The slots that are about to be created although they existed before, and are not yet recorded.
+    /// </summary>
+    /// <remarks><c>/status</c> keeps the position of a lost slot: see <see cref="SlotPositions.ToPublish"/>.</remarks>
+    public static IEnumerable<string> Unrecorded(ClusterState cluster, IEnumerable<SlotChange> changes) =>
+        changes.OfType<SlotChange.CreateLogical>()
+            .Select(change => change.Name)
+            .Where(name => cluster.Status.Slots.ContainsKey(name) && !cluster.RecreatedSlots.Contains(name));
+
+    /// <summary>Call this before the changes are made, so that a crash in between cannot hide a loss.</summary>
+    /// <returns>False if the DCS did not confirm the record. The slots must not be created then.</returns>
+    public async Task<bool> RecordAsync(NodeView v, ImmutableArray<SlotChange> changes)
+    {
+        if (v.Cluster is not { } cluster || !Unrecorded(cluster, changes).Any())
+        {
+            return true;
+        }
+
+        var at = IsoTime.Text(v.Utc.AddTicks(-(v.Utc.Ticks % TimeSpan.TicksPerSecond)));
+        var lost = Unrecorded(cluster, changes).Select(name => new RecreatedSlot(name, v.Self, at));
+        var outcome = await dcs.WriteAsync(
+            DcsRecord.RecreatedSlots,
+            RecreatedSlots.Write(cluster.RecreatedSlots.Slots.Concat(lost)),
+            cluster.RecreatedSlots.Version,
+            v.At + v.Settings.RetryTimeout,
+            CancellationToken.None);
+        return outcome == WriteOutcome.Written;
+    }
+
+    /// <summary>Every member logs the losses, because the leader may be a Patroni.</summary>
+    public void Remind(NodeView v)
+    {
+        if (v.Cluster is not { RecreatedSlots.Slots: var slots }
+            || (slots.SequenceEqual(_logged) && v.At < _nextReminder))
+        {
+            return;
+        }
+
+        foreach (var slot in _logged.Except(slots))
+        {
+            SlotLog.LossCleared(logger, slot.Name);
+        }
+
+        foreach (var slot in slots)
+        {
+            SlotLog.LossUnacknowledged(logger, slot.Name, slot.Member, slot.At);
+        }
+
+        (_logged, _nextReminder) = (slots, v.At + ReminderInterval);
+    }
+}

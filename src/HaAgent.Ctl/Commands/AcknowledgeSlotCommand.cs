@@ -1,0 +1,47 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Ctl.CommandLine;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>acknowledge-slot</c>: ends the report of a recreated logical slot.</summary>
+internal sealed class AcknowledgeSlotCommand : CtlCommand
+{
+    private static readonly ArgumentSpec Slot = new("SLOT_NAME", ArgumentCount.One);
+
+    public override CommandSpec Spec { get; } = new(
+        "acknowledge-slot",
+        "Acknowledge that a logical slot was recreated.",
+        [CommonOptions.Cluster, Slot],
+        [CommonOptions.Help])
+    {
+        Topic = CommandTopic.Servers,
+        Details =
+        [
+            "The consumer of a recreated slot may have missed changes. The list command, the log and a metric report "
+                + "the slot until you acknowledge it. Resynchronize the consumer first.",
+        ],
+        Examples = [new("acknowledge-slot batman reports", "Stop reporting the slot reports.")],
+    };
+
+    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    {
+        var (name, slot) = (args.One(CommonOptions.Cluster)!, args.One(Slot)!); // the parser requires both
+        await using var store = ctl.Open(name);
+        var recreated = (await store.ReadAsync(stop).ConfigureAwait(false)).RecreatedSlots;
+        if (!recreated.Contains(slot))
+        {
+            throw new CtlException(
+                $"Slot {slot} is not reported as recreated in cluster {name}: see the list command.");
+        }
+
+        var rest = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
+        var outcome = await store.WriteRecreatedSlotsAsync(rest, recreated.Version, stop).ConfigureAwait(false);
+        if (outcome != WriteOutcome.Written)
+        {
+            throw new CtlException(
+                "The DCS did not confirm the acknowledgement: see the list command, then try again.");
+        }
+
+        ctl.Terminal.Line($"Success: acknowledged that slot {slot} was recreated");
+    }
+}
