@@ -125,6 +125,7 @@ internal sealed class Observer : IAsyncDisposable
             return process == before.Process ? before : before with
             {
                 Process = process,
+                Directory = WithoutWalEnd(before.Directory),
                 Sql = process is ServerProcess.Running
                     ? new SqlReading.Unknown("not asked yet")
                     : new SqlReading.Unknown("PostgreSQL is not running"),
@@ -186,6 +187,11 @@ internal sealed class Observer : IAsyncDisposable
             {
                 again = _lookAgain;
                 _lookAgain = false;
+                if (!again)
+                {
+                    // A request that arrives before this task completes must start a new one, or it would be lost.
+                    _looking = Task.CompletedTask;
+                }
             }
         }
         while (again && !_disposed);
@@ -219,8 +225,11 @@ internal sealed class Observer : IAsyncDisposable
     {
         try
         {
+            var process = _context.Postmaster.Process;
+
+            // The pid file is read last, so that it shows a server that was started while the WAL was being read.
             var (canonical, directory, pidFile) = await _context.Disk.AskAsync(
-                () => (UnixFile.Canonical(_context.DataDirectory), _reader.Read(),
+                () => (UnixFile.Canonical(_context.DataDirectory), ReadDirectory(process),
                     PostmasterPidFile.TryRead(_context.DataDirectory)),
                 DiskAnswersWithin).ConfigureAwait(false);
             if (canonical is not null)
@@ -230,7 +239,10 @@ internal sealed class Observer : IAsyncDisposable
 
             _pidFile = pidFile;
             _context.Postmaster.Adopt(pidFile);
-            _context.Board.Post(before => before with { Directory = directory });
+            _context.Board.Post(before => before with
+            {
+                Directory = IsUnchanged(process, before) ? directory : WithoutWalEnd(directory),
+            });
         }
         catch (TimeoutException)
         {
@@ -245,6 +257,21 @@ internal sealed class Observer : IAsyncDisposable
             PostUnreadable(e.Message);
         }
     }
+
+    private DataDirectory ReadDirectory(ServerProcess process)
+    {
+        var directory = _reader.Read();
+        return process is ServerProcess.None && directory is DataDirectory.Initialized stopped
+            ? stopped with { WalEnd = WalEndReader.Read(_context.DataDirectory, stopped.SystemIdentifier) }
+            : directory;
+    }
+
+    /// <summary>Whether no server has started or exited since <paramref name="process"/> was current.</summary>
+    private bool IsUnchanged(ServerProcess process, PostgresReading posted) =>
+        ReferenceEquals(process, _context.Postmaster.Process) && process == posted.Process;
+
+    private static DataDirectory WithoutWalEnd(DataDirectory directory) =>
+        directory is DataDirectory.Initialized initialized ? initialized with { WalEnd = null } : directory;
 
     private void PostUnreadable(string detail) =>
         _context.Board.Post(before => before with { Directory = new DataDirectory.Unreadable(detail) });

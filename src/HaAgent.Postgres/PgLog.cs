@@ -138,6 +138,10 @@ internal static partial class PgLog
             + "postgresql.pg_hba is the cause, a warning names it")]
     public static partial void StartedWithLastHba(ILogger logger, string detail);
 
+    [LoggerMessage(EventId = 4960, Level = LogLevel.Warning,
+        Message = "Ignoring the node record {Path}, which cannot be read: {Detail}")]
+    public static partial void NodeRecordUnreadable(ILogger logger, string path, string detail);
+
     // Patroni's words too, also at the end of the next one.
     [LoggerMessage(EventId = 4203, Level = LogLevel.Information, Message = "No PostgreSQL configuration items changed, nothing to reload.")]
     public static partial void NothingToReload(ILogger logger);

@@ -81,7 +81,8 @@ internal sealed class ReadingBoard
         : [
             .. answered.WalSenders
                 .Select(sender =>
-                    $"{sender.ApplicationName}/{sender.State}/{sender.SyncState}").Order(StringComparer.Ordinal),
+                    $"{sender.ApplicationName}/{sender.State}/{sender.SyncState}/{sender.Slot}")
+                .Order(StringComparer.Ordinal),
             .. answered.Slots.Select(slot => $"{slot.Name}/{slot.Active}/{slot.IsLost}").Order(StringComparer.Ordinal),
         ];
 }

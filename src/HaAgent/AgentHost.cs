@@ -169,6 +169,8 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
 
     private async Task<int> RunLoopAsync(NameCheck name)
     {
+        using var record = await NodeRecordFile.OpenAsync(
+            _options.Postgres, Clock, _log.CreateLogger("HaAgent.Postgres"));
         using var loop = new Agent(new AgentParts
         {
             Identity = _identity,
@@ -177,6 +179,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
             Peers = _peers,
             Guard = _guard,
             Promises = new PromiseFile(_options.Postgres, Clock),
+            Record = record,
             Scripts = _scripts,
             Settings = _settings,
             Board = _board,

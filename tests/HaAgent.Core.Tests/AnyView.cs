@@ -110,6 +110,7 @@ internal static class AnyView
             .Settings(s => s with { PrimaryStartTimeout = random.Next(2) == 0 ? TimeSpan.Zero : s.PrimaryStartTimeout })
             .State(s => s.With(new() { AskingSince = random.Next(2) == 0 ? Given.Now - Some(random, 4) : null }));
         OfTheDirectory(given, d => d with { State = ControlState.InProduction, HasStandbySignal = false });
+        Maybe(random, 2, () => given.Polled());
         return given;
     }
 

@@ -70,9 +70,33 @@ internal sealed class Given
 
     public Given OldPrimaryGone() => Store(c => c with { Members = [.. c.Members.Where(m => m.Role != "primary")] });
 
-    public Given LeadBy(string leader) => Store(c => c with { Leader = new(new(leader), new(10), 77, 10) });
+    public Given LeadBy(string leader) =>
+        Store(c => c with { Leader = new(new(leader), new(10), 77, 10) }).WithStoppedPrimaries(except: leader);
 
-    public Given NobodyLeads() => Store(c => c with { Leader = null });
+    public Given NobodyLeads() => Store(c => c with { Leader = null }).WithStoppedPrimaries(except: "");
+
+    /// <summary>Each other member that has not answered yet has just done so, at this node's position.</summary>
+    public Given Polled()
+    {
+        var others = _view.Cluster!.Members.Select(member => member.Name).Where(name => name != _view.Self);
+        foreach (var name in others.Except(_view.State.Peers.Answers.Keys))
+        {
+            Says(name.Value, Here.Value);
+        }
+
+        return this;
+    }
+
+    /// <summary>The record of a shows a running primary, whoever holds the lock.</summary>
+    public Given OldPrimaryRuns() => Store(c => c with { Members = c.Members.SetItem(0, Member("a", "primary")) });
+
+    public Given ObtainedBy(LockOrigin origin) => State(s => s.With(new() { Origin = origin }));
+
+    private Given WithStoppedPrimaries(string except) => Store(c => c with
+    {
+        Members = [.. c.Members.Select(m =>
+            m.IsPrimaryByRole && m.Name.Value != except ? m with { State = "stopped" } : m)],
+    });
 
     public Given Directory(DataDirectory directory) => With(v => v with { Postgres = v.Postgres with { Directory = directory } });
 
@@ -112,6 +136,7 @@ internal sealed class Given
         {
             Authority = new NodeAuthority.Lease(LeaseTimes.From(v.At - sentAgo, TimeSpan.FromSeconds(30))),
             RenewAt = v.At - sentAgo + TimeSpan.FromSeconds(10),
+            Origin = LockOrigin.Incumbent,
         }),
     });
 
@@ -185,7 +210,12 @@ internal sealed class Given
             Status = ClusterStatus.Empty with { Optime = Here },
             Leader = new(new("a"), new(10), 77, 10),
         };
-        var directory = new DataDirectory.Initialized(SystemId, ControlState.ShutDownInRecovery, new(new(1), Here), HasStandbySignal: true, HasBackupLabel: false, Unfinished: false);
+        var directory = new DataDirectory.Initialized(
+            SystemId, ControlState.ShutDownInRecovery, new(new(1), Here),
+            HasStandbySignal: true, HasBackupLabel: false, Unfinished: false)
+        {
+            WalEnd = new(new(1), Here),
+        };
         return new(
             new(self),
             Now,

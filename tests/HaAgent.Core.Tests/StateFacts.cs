@@ -23,6 +23,15 @@ internal sealed class StateFacts
     public ImmutableSortedDictionary<string, string>? Listed { set => Set(nameof(NodeState.Failsafe), nameof(FailsafeState.Listed), value); }
     public Promise? Promise { set => Set(nameof(NodeState.Failsafe), nameof(FailsafeState.Promise), value); }
     public bool IsUnlisted { set => Set(nameof(NodeState.Failsafe), nameof(FailsafeState.IsUnlisted), value); }
+    public LockOrigin Origin { set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.Origin), value); }
+    public Instant? ReclaimUntil
+    {
+        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.ReclaimUntil), value);
+    }
+    public DcsRollback? Rollback { set => Set(nameof(NodeState.Store), nameof(StoreState.Rollback), value); }
+    public NodeRecord Record { set => Set(nameof(NodeState.Data), nameof(DataEvidence.Record), value); }
+    public WalPosition? BehindAt { set => Set(nameof(NodeState.Data), nameof(DataEvidence.BehindAt), value); }
+    public WalStandstill? Standstill { set => Set(nameof(NodeState.Standstill), value); }
     public long LeaseId { set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.LeaseId), value); }
     public Timing? StoreTiming { set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.StoreTiming), value); }
     public ShortTimes ShortTimes { set => Set(nameof(NodeState.Store), nameof(StoreState.ShortTimes), value); }

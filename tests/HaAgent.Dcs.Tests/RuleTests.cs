@@ -1,4 +1,3 @@
-using Etcdserverpb;
 using Grpc.Core;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
@@ -78,55 +77,6 @@ public sealed class A_version_of_etcd
         var warning = EtcdVersions.Warning(version);
         Assert.Equal(fixedIn is null, warning is null);
         Assert.Contains(fixedIn ?? "", warning ?? "", StringComparison.Ordinal);
-    }
-}
-
-public sealed class The_guard_of_raft_terms
-{
-    private readonly ManualClock _clock = new();
-    private readonly TermGuard _guard;
-
-    public The_guard_of_raft_terms() => _guard = new(_clock, () => TimeSpan.FromSeconds(30));
-
-    [Fact]
-    public void Believes_terms_that_grow_and_none_that_shrink()
-    {
-        Assert.Null(Judge(cluster: 1, term: 5));
-        Assert.Null(Judge(cluster: 1, term: 6));
-        Assert.NotNull(Judge(cluster: 1, term: 5));
-        Assert.Null(Judge(cluster: 1, term: 6));
-    }
-
-    [Fact]
-    public void Begins_anew_with_another_cluster()
-    {
-        var before = _guard.Epoch;
-        Judge(cluster: 1, term: 5);
-        Assert.Null(Judge(cluster: 2, term: 1));
-        Assert.True(_guard.Epoch > before + 1);
-    }
-
-    [Fact]
-    public void Believes_a_restored_cluster_when_no_lease_of_the_old_one_can_live()
-    {
-        Judge(cluster: 1, term: 50);
-        _clock.Pass(TimeSpan.FromSeconds(29));
-        Assert.NotNull(Judge(cluster: 1, term: 2));
-        _clock.Pass(TimeSpan.FromSeconds(2));
-        Assert.Null(Judge(cluster: 1, term: 2));
-    }
-
-    private string? Judge(ulong cluster, ulong term) => _guard.Judge(new ResponseHeader { ClusterId = cluster, RaftTerm = term });
-
-    private sealed class ManualClock : TimeProvider
-    {
-        private long _ticks;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks;
-
-        public void Pass(TimeSpan time) => _ticks += time.Ticks;
     }
 }
 

@@ -70,6 +70,8 @@ internal sealed class TestAgent : IAsyncDisposable
 
     public Task<LeaseAnswer> RenewAsync(bool mayCreate = false) => Dcs.RenewAsync(mayCreate, NotAfter, Stop);
 
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over) => Dcs.ReclaimAsync(over, NotAfter, Stop);
+
     public Task<WriteOutcome> ReleaseAsync() => Dcs.ReleaseAsync(NotAfter, Stop);
 
     public Task<WriteOutcome> WriteMemberAsync(string json) => Dcs.WriteMemberAsync(json, NotAfter, Stop);

@@ -136,10 +136,13 @@ public sealed class Three_members : IAsyncLifetime
         await agent.Dcs.ReadAsync(agent.NotAfter, TestAgent.Stop);
         await agent.AcquireAsync();
         var stale = agent.Connection.Endpoints.Current;
-        lag.Shift = (address, _) => address == stale.Address ? -1 : 0;
+
+        // A lagging member cannot answer a linearizable read.
+        lag.Shift = (address, answer) => address == stale.Address && answer is not RangeResponse ? -1 : 0;
         var renewed = await agent.RenewAsync();
         Assert.Equal(LeaseOutcome.Held, renewed.Outcome);
         Assert.NotSame(stale, agent.Connection.Endpoints.Current);
+        Assert.Equal(0, agent.View.Epoch);
     }
 
     [Fact]

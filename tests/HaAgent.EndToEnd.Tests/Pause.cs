@@ -98,6 +98,10 @@ public class Pause : ClusterTest
         Assert.Equal(("Replica", "streaming", 1), await ListedAsync(other));
 
         await CtlAsync("resume", "--wait");
+        await Eventually.HoldsAsync("list reports the newer timeline", Patience, async () =>
+            (await CtlAsync("list")).Out.Contains("newer than the leader", StringComparison.Ordinal));
+        Assert.Equal("1", await promoted.QueryAsync($"SELECT count(*) FROM {WriterClient.Table} WHERE id = 3"));
+        await CtlAsync("reinit", Cluster.Scope, promoted.Name, "--force");
         await Cluster.WaitForReplicasAsync(2, Patience);
         await AssertWritableAsync(leader.Name);
         Assert.Equal(postmasters[Index(leader)], leader.PostmasterPid());

@@ -136,10 +136,32 @@ public sealed class A_fault_of_the_simulated_etcd
         _run.Etcd.Faults.Wipe(keepsClusterId);
         Assert.Equal(keepsClusterId, id == _run.Etcd.ClusterId);
         Assert.Equal(["/service/batman/leader"], wiped.Select(change => change.Path));
-        Assert.All(wiped, change => Assert.Equal(ChangeCause.Wipe, change.Cause.Kind));
+        Assert.All(wiped, change => Assert.Equal(ChangeCause.Rollback, change.Cause.Kind));
         await _run.Wait(TimeSpan.FromSeconds(30));
         Assert.True(Assert.IsType<DcsReading.Answered>(dcs.Latest).Cluster.IsUnlocked);
         Assert.Equal(LeaseOutcome.Held, (await dcs.AcquireAsync(_run.Soon, EtcdRun.Stop)).Outcome);
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1000)]
+    public void BringsBackKeysAndLeases_WhenRestored(long bump) => WithAgent(async dcs =>
+    {
+        const string Prefix = "/service/batman/";
+        await dcs.AcquireAsync(_run.Soon, EtcdRun.Stop);
+        var snapshot = _run.Etcd.Store.Snapshot();
+        var key = _run.Etcd.Find(Prefix + "leader");
+        await dcs.ReleaseAsync(_run.Soon, EtcdRun.Stop);
+        await _run.Wait(TimeSpan.FromSeconds(20));
+        Assert.Null(_run.Etcd.Leader(Prefix));
+
+        _run.Etcd.Faults.Restore(snapshot, keepsClusterId: true, bump);
+
+        Assert.Equal(snapshot.Revision + bump, _run.Etcd.Store.Revision);
+        await _run.Wait(TimeSpan.FromSeconds(25));
+        Assert.Equal(key, _run.Etcd.Find(Prefix + "leader"));
+        await _run.Wait(TimeSpan.FromSeconds(15));
+        Assert.Null(_run.Etcd.Leader(Prefix));
     });
 
     [Fact]

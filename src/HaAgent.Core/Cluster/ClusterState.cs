@@ -52,6 +52,17 @@ public sealed record ClusterState
 
     public RecreatedSlots RecreatedSlots { get; init; } = RecreatedSlots.None;
 
+    public DcsMark Mark { get; init; }
+
+    /// <summary>
+    /// Changes when the DCS client finds that the DCS was replaced, for example by a lower Raft term. Values are
+    /// comparable only within one process.
+    /// </summary>
+    public long Epoch { get; init; }
+
+    /// <summary>The highest timeline of which any record knows, including one that is only reserved.</summary>
+    public Timeline HighestTimeline => Timeline.Max(new(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
+
     public NodeName LeaderName => Leader?.Name ?? NodeName.Nobody;
 
     public bool IsUnlocked => Leader is null;
@@ -147,6 +158,10 @@ public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<strin
     public static readonly SyncState Off = new(NodeName.Nobody, 0, [], DcsVersion.Absent);
 
     public bool IsActive => !Leader.IsNobody;
+
+    /// <summary>Whether both name the same leader, quorum and standbys, whatever their versions.</summary>
+    public bool HasContentOf(SyncState other) =>
+        other is not null && Leader == other.Leader && Quorum == other.Quorum && Voters.SequenceEqual(other.Voters);
 }
 
 /// <summary>One line of <c>/history</c>: where <paramref name="ParentTimeline"/> ended.</summary>
@@ -161,6 +176,14 @@ public sealed record ClusterStatus(
 {
     public static readonly ClusterStatus Empty =
         new(Lsn.Unknown, ImmutableDictionary<string, Lsn>.Empty, []);
+
+    /// <summary>The timeline of the primary that wrote the record; unknown if Patroni wrote it.</summary>
+    public Timeline Timeline { get; init; }
+
+    /// <summary>
+    /// By member name: the highest LSN on <see cref="Timeline"/> that the member is known to have flushed.
+    /// </summary>
+    public ImmutableDictionary<string, Lsn> Flushed { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
 
     /// <summary>The value as stored, to write it again only when it changes; null when absent.</summary>
     public string? Raw { get; init; }

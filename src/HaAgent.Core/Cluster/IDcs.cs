@@ -35,6 +35,13 @@ public interface IDcs : IAsyncDisposable
     /// <param name="mayCreate">When the key is gone: create it again. Never around a primary that held a confirmed lease.</param>
     Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop);
 
+    /// <summary>
+    /// After the DCS went back: puts the leader key under the own lease, whatever name it holds, if it still has the
+    /// version <paramref name="over"/>. A lease that the DCS no longer knows is replaced.
+    /// </summary>
+    /// <param name="over">The version of the leader key; <see cref="DcsVersion.Absent"/> if there is none.</param>
+    Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop);
+
     /// <summary>Deletes the leader key if it still holds the own name. If that fails, the key expires.</summary>
     /// <remarks>Where the outcome is unknown it may happen later, but never to a key that was acquired or confirmed after this call.</remarks>
     Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop);

@@ -53,6 +53,15 @@ public sealed record Member
     /// </summary>
     public ImmutableArray<string>? UsableLogicalSlots { get; init; }
 
+    /// <summary>The member has noticed that the DCS went back, and has not yet seen a leader repair it.</summary>
+    public bool ReportsDcsRollback { get; init; }
+
+    /// <summary>The timeline of the last leader that it knows of; published only during a rollback.</summary>
+    public Timeline ClusterTimeline { get; init; }
+
+    /// <summary>Its data directory may lack commits that were acknowledged under its name.</summary>
+    public bool IsDataUnverified { get; init; }
+
     /// <summary>The lease the key hangs on.</summary>
     public long LeaseId { get; init; }
     public DcsVersion KeyVersion { get; init; }

@@ -20,6 +20,15 @@ public sealed record StoreState
     /// <summary>The store was seen to hold a named cluster, or this node led it: the first-contact checks are over.</summary>
     public bool HasJoined { get; private init; }
 
+    /// <summary>The last reading of the DCS; null before the first one.</summary>
+    public ClusterState? Last { get; private init; }
+
+    /// <summary>Null unless the DCS went back and has not been repaired since.</summary>
+    public DcsRollback? Rollback { get; private init; }
+
+    /// <summary>The DCS went back at some time since this agent started.</summary>
+    public bool HasRolledBack { get; private init; }
+
     /// <summary>Whether times below Patroni's minimums may be used.</summary>
     public ShortTimes ShortTimes { get; private init; } = ShortTimes.Unknown;
 
@@ -31,6 +40,9 @@ public sealed record StoreState
     internal bool IsGivenAway(ClusterState cluster) =>
         cluster.Leader is null && LastLed is { Leader: { LeaseId: not 0 } last } && cluster.Find(last.Name)?.LeaseId == last.LeaseId
         && LastLed.FailsafeVersion == cluster.FailsafeVersion;
+
+    internal StoreState Read(ClusterState cluster, DcsRollback? rollback) =>
+        this with { Last = cluster, Rollback = rollback, HasRolledBack = HasRolledBack || rollback is not null };
 
     internal StoreState Joined() => this with { HasJoined = true };
 

@@ -28,8 +28,12 @@ internal sealed class Executor(
             case Decision.RenewLease renew:
                 store.Renew(v, renew.MayCreate);
                 break;
-            case Decision.RaceForLease:
+            case Decision.RaceForLease race:
+                node.Apply(new LockSought(race.Origin));
                 store.Acquire(v);
+                break;
+            case Decision.ReclaimLease reclaim:
+                store.Reclaim(v, reclaim.Over);
                 break;
             case Decision.TakeLease:
                 store.Take(v);

@@ -35,6 +35,12 @@ internal sealed class StoreEffects(
 
     public void Acquire(NodeView v) => Ask(v, StoreRequest.Acquiring, stop => dcs.AcquireAsync(Instant.Min(Budget(v), v.At + LongestRace), stop), request => AfterAcquire(v, request));
 
+    public void Reclaim(NodeView v, DcsVersion over)
+    {
+        var limit = Instant.Min(Budget(v), v.State.Leadership.ReclaimUntil ?? v.At);
+        Ask(v, StoreRequest.Acquiring, stop => dcs.ReclaimAsync(over, limit, stop));
+    }
+
     /// <summary>
     /// With the first leader key others may copy this primary and lead after it, whether or not its answer comes: so the bootstrap's right
     /// gets an end, and the guard is told, before the request leaves. From there on it is a primary like one that was found running.

@@ -30,6 +30,12 @@ public abstract record PeerAnswer
 
         /// <summary>It has received more than it has replayed. Its WAL may be of a newer timeline, then, than the one that it tells.</summary>
         public bool HasMoreToReplay { get; init; }
+
+        /// <summary>Its WAL receiver is connected and streaming.</summary>
+        public bool IsStreaming { get; init; }
+
+        /// <summary>The timeline of the last leader that the member knows of; null for Patroni.</summary>
+        public Timeline? ClusterTimeline { get; init; }
     }
 
     /// <summary>No usable answer. <paramref name="Why"/> tells a refusal (nobody listens there) from silence.</summary>

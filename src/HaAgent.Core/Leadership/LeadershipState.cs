@@ -34,6 +34,31 @@ public sealed record LeadershipState
     /// <summary>A request about the leader key is under way; no second one is sent meanwhile.</summary>
     public StoreRequest Pending { get; private init; }
 
+    /// <summary>How the lock was obtained, or is being obtained.</summary>
+    public LockOrigin Origin { get; private init; }
+
+    /// <summary>The DCS went back under this leader, which may reclaim the lock until then; otherwise null.</summary>
+    public Instant? ReclaimUntil { get; private init; }
+
+    /// <summary>
+    /// The deadline of a lease whose renewal was just refused. The cause may yet prove to be a rollback.
+    /// </summary>
+    private Instant? RefusedDeadline { get; init; }
+
+    internal LeadershipState ObtainedBy(LockOrigin origin) => this with { Origin = origin };
+
+    /// <summary>
+    /// The DCS went back while the server may be writable. The deadline stays as it is: the other members wait for a
+    /// full <c>ttl</c> after they notice the rollback.
+    /// </summary>
+    internal LeadershipState PrimaryRolledBack(Instant at)
+    {
+        var deadline = IsUnbroken || Authority is NodeAuthority.Provisional ? Authority.GuardAt : RefusedDeadline;
+        return deadline is { } until && at < until ? Reclaims(until).NotKnown(until) : this;
+    }
+
+    internal LeadershipState Reclaims(Instant until) => this with { ReclaimUntil = until, RenewAt = default };
+
     /// <summary>
     /// The loop is awake: a leader renews now rather than at its next tick, so that signs of life stay close to renewals. Not while
     /// the store does not answer: the end of each try wakes the loop, and the next must wait for its pause.
@@ -50,7 +75,7 @@ public sealed record LeadershipState
     internal LeadershipState MayTry(Instant at, TimeSpan within) => NotKnown(at + within) with { RenewAt = at };
 
     /// <summary>Nothing that this server was promised counts any more.</summary>
-    internal LeadershipState Lost() => this with { Authority = new NodeAuthority.None(), RenewAt = default };
+    internal LeadershipState Lost() => WithoutLock() with { RenewAt = default };
 
     /// <summary>This node was the first to claim that it creates the cluster: nobody else has a copy of it.</summary>
     internal LeadershipState Bootstraps() => this with { Authority = new NodeAuthority.Bootstrap() };
@@ -74,7 +99,11 @@ public sealed record LeadershipState
                     LeaseId = answer.LeaseId,
                     RenewAt = answer.SentAt + times.RenewEvery(answered.Timing.LoopWait, answered.Timing.RetryTimeout),
                     IsUnanswered = false,
+                    ReclaimUntil = null,
+                    RefusedDeadline = null,
                 };
+            case LeaseOutcome.NotHeld when answered.At < ReclaimUntil:
+                return heard with { RenewAt = answered.At + ShortPause, IsUnanswered = false };
 
             case LeaseOutcome.NotHeld when answered.Answer.IsFree && Authority is NodeAuthority.Consent:
                 // The key ended in an outage. Nobody else can have led since: it may be taken again.
@@ -82,7 +111,12 @@ public sealed record LeadershipState
 
             case LeaseOutcome.NotHeld:
                 // A primary whose renewal was refused has no right left; one that only tried to acquire never had one.
-                return heard with { Authority = new NodeAuthority.None(), RenewAt = answered.At + ShortPause, IsUnanswered = false };
+                return heard.WithoutLock() with
+                {
+                    RenewAt = answered.At + ShortPause,
+                    IsUnanswered = false,
+                    RefusedDeadline = IsUnbroken || Authority is NodeAuthority.Provisional ? Authority.GuardAt : null,
+                };
 
             default:
                 // Nothing is proven: what was confirmed before still counts (S6). Ask again soon, but not in a storm.
@@ -91,7 +125,8 @@ public sealed record LeadershipState
     }
 
     /// <summary>The key is about to be given away. What is being given away is not relied on any more, whatever becomes of the request.</summary>
-    internal LeadershipState BeingReleased() => this with { Pending = StoreRequest.Releasing, Authority = new NodeAuthority.None() };
+    internal LeadershipState BeingReleased() =>
+        WithoutLock() with { Pending = StoreRequest.Releasing, ReclaimUntil = null };
 
     internal LeadershipState Released(KeyReleased released)
     {
@@ -115,7 +150,12 @@ public sealed record LeadershipState
 
     /// <summary>After a fence: a lease that merely ran short may have been renewed meanwhile, and serves what comes after.</summary>
     internal LeadershipState Fenced(bool mayKeepLease, Instant at) =>
-        mayKeepLease && Authority is NodeAuthority.Lease && !Authority.HasRunOut(at) ? this : this with { Authority = new NodeAuthority.None() };
+        mayKeepLease && Authority is NodeAuthority.Lease && !Authority.HasRunOut(at)
+            ? this
+            : WithoutLock() with { ReclaimUntil = null };
+
+    private LeadershipState WithoutLock() =>
+        this with { Authority = new NodeAuthority.None(), Origin = LockOrigin.Inherited, RefusedDeadline = null };
 
     /// <summary>What is relied on ends no later than a lease that is asked for from now on.</summary>
     internal LeadershipState Retimed(Timing timing, Instant at) => StoreTiming?.Ttl == timing.Ttl

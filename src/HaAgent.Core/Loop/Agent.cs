@@ -36,6 +36,7 @@ public sealed class Agent : IDisposable
     private readonly FenceLadder _ladder;
     private readonly Cycle _cycle;
     private readonly FailsafeEffects _failsafe;
+    private readonly NodeRecordKeeper _record;
     private readonly LoopMeter _meter = new();
     private readonly ILogger _logger;
     private Instant _nextTick;
@@ -52,6 +53,7 @@ public sealed class Agent : IDisposable
         _background = new(_wake);
         _jobs = new(parts.Postgres, parts.Scripts, parts.Settings, parts.Guard, _background, parts.Clock, _logger) { Order = Order };
         _ladder = new(parts.Postgres, parts.Guard, parts.Alarms, _logger);
+        _record = new(parts.Record, _node, _background, parts.Clock, _logger);
         var stall = new StallMeter(_logger);
         _failsafe = new(parts.Peers, parts.Promises, _node, _background, parts.Clock, _logger);
         var requests = new RequestEffects(
@@ -61,7 +63,12 @@ public sealed class Agent : IDisposable
         var announcer = new Announcer(parts.Scripts, parts.Settings, _node);
         var upkeep = new UpkeepRunner(parts.Dcs, parts.Postgres, parts.Peers, announcer, _node, _background, parts.Clock, _logger);
         var times = new TimesInForce(parts, _node, _logger);
-        _cycle = new(parts, _node, _jobs, executor, requests, announcer, upkeep, new(parts.Dcs, parts.Postgres, _node, _background, parts.Clock, _logger), new(parts.Postgres, new(parts.Dcs, _logger), _node, _background, _logger), times, new(parts.Board, parts.Identity, stall, _meter, parts.Clock), _logger);
+        var sync = new SyncKeeper(parts.Dcs, parts.Postgres, _node, _background, parts.Clock, _logger);
+        var slots = new LogicalSlotKeeper(parts.Postgres, new(parts.Dcs, _logger), _node, _background, _logger);
+        var publisher = new StatusPublisher(parts.Board, parts.Identity, stall, _meter, parts.Clock);
+        _cycle = new(
+            parts, _node, _jobs, executor, requests, announcer, upkeep, sync, slots, times, publisher,
+            _record, _logger);
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
         _jobs.Ended += OnJobEnded;
@@ -122,7 +129,7 @@ public sealed class Agent : IDisposable
             throw;
         }
 
-        await _cycle.WriteFinalStatusAsync();
+        await Task.WhenAll(_cycle.WriteFinalStatusAsync(), _record.FlushAsync());
         return _node.ExitCode.Value;
     }
 
@@ -136,6 +143,7 @@ public sealed class Agent : IDisposable
         var left = predecessor - Now;
         await _parts.Postgres.ProbeAsync(Now + (left < FirstProbe * 2 ? left.Value / 2 : FirstProbe), CancellationToken.None);
         _failsafe.Adopt();
+        _record.Load();
         var view = _cycle.Look();
         _node.Apply(new Adopted(view, predecessor));
         if (_node.State.Leadership.Authority is NodeAuthority.Provisional unknown)

@@ -16,6 +16,8 @@ public sealed record AgentParts
     public required IPeers Peers { get; init; }
     public required ILeaseGuard Guard { get; init; }
     public required IPromiseFile Promises { get; init; }
+    public required INodeRecordFile Record { get; init; }
+
     public required IOperatorScripts Scripts { get; init; }
     public required ISettingsSource Settings { get; init; }
     public required StatusBoard Board { get; init; }

@@ -15,14 +15,14 @@ namespace HaAgent.Core.Loop;
 /// <summary>One chain of turns: look, decide, act, until there is nothing to do but wait.</summary>
 internal sealed class Cycle(
     AgentParts parts, LiveNode node, JobRunner jobs, Executor executor, RequestEffects requests, Announcer announcer, UpkeepRunner upkeep, SyncKeeper sync, LogicalSlotKeeper logicalSlots, TimesInForce times,
-    StatusPublisher publisher, ILogger logger)
+    StatusPublisher publisher, NodeRecordKeeper record, ILogger logger)
 {
     /// <summary>More turns than this without settling is a fault in the rules.</summary>
     private const int Bound = 16;
 
     private readonly ILogger _heartbeat = parts.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
     private readonly KnownLines _known = new(logger);
-    private DcsVersion _configSeen;
+    private ConfigDocument? _configSeen;
     private (string RuleId, ReasonId Reason) _lastLogged;
     private bool _firingSeen;
     private bool _heartbeatDue;
@@ -77,9 +77,10 @@ internal sealed class Cycle(
     public NodeView Look()
     {
         var dcs = parts.Dcs.Latest;
-        if (dcs is DcsReading.Answered { Cluster.Config: { } config } && config.Version != _configSeen)
+        if (dcs is DcsReading.Answered { Cluster: { Config: { } config } cluster } && config != _configSeen
+            && !node.State.RejectsConfigOf(cluster, parts.Identity.Name, Instant.Now(parts.Clock)))
         {
-            _configSeen = config.Version;
+            _configSeen = config;
             parts.Settings.Accept(config);
         }
 
@@ -127,6 +128,7 @@ internal sealed class Cycle(
         view = times.Follow(view with { State = node.State, Settings = Effective(parts.Settings.Current) });
         requests.Follow(view);
         announcer.Follow(view);
+        record.Follow(view);
         LastView = view;
         return view;
     }

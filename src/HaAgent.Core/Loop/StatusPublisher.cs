@@ -37,7 +37,8 @@ internal sealed class StatusPublisher(StatusBoard board, Cluster.NodeIdentity id
             Role = PublishedState.Role(v),
             Postgres = v.Postgres,
             IsFailsafeActive = v.Authority is NodeAuthority.Consent || (v.Promised() is not null && v.Cluster?.Leader is null),
-            WithholdsPosition = AbandonedBranch.MustNotBeWaitedFor(v),
+            WithholdsPosition = AbandonedBranch.MustNotBeWaitedFor(v) || Eligibility.MustWithholdPosition(v),
+            ClusterTimeline = v.State.Data.Record.ClusterTimeline,
             RefusesReaders = PublishedState.RefusesReaders(v with { Dcs = _lastPicture ?? v.Dcs }), // the successor may write on while the store is silent
             AreCommitsDelayed = SyncView.AreCommitsDelayed(v) == true,
             Settings = v.Settings,

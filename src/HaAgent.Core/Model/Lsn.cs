@@ -12,7 +12,16 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
 {
     public static readonly Lsn Unknown;
 
+    /// <summary>The size of a WAL page in bytes (<c>XLOG_BLCKSZ</c>).</summary>
+    public const int PageSize = 8192;
+
     public bool IsKnown => Value != 0;
+
+    /// <summary>
+    /// Whether a flush position is certain to be the end of a record. PostgreSQL flushes and sends either whole records
+    /// or whole pages, and replay after a crash stops before an incomplete record.
+    /// </summary>
+    public bool IsRecordEnd => Value % PageSize != 0;
 
     /// <summary>Bytes by which this position is ahead of <paramref name="other"/>; negative when behind.</summary>
     public ByteCount AheadOf(Lsn other) => new(unchecked((long)(Value - other.Value)));

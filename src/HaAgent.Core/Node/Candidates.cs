@@ -67,8 +67,11 @@ internal static class Candidates
     /// the others would be old before that one's silence is known, for ever.
     /// </remarks>
     public static bool AreFresh(NodeView v, ImmutableArray<PeerAddress> asked, Instant since) =>
-        asked.All(peer => v.State.Peers.Answers.TryGetValue(peer.Name, out var reading)
-            && reading.AskedAt >= since && v.At < reading.AskedAt + Timeout + Fresh);
+        asked.All(peer => IsFresh(v, peer.Name, since));
+
+    public static bool IsFresh(NodeView v, NodeName name, Instant since) =>
+        v.State.Peers.Answers.TryGetValue(name, out var reading)
+            && reading.AskedAt >= since && v.At < reading.AskedAt + Timeout + Fresh;
 
     /// <summary>All who must be heard before a race have answered, and so has the own server.</summary>
     public static bool AreIn(NodeView v, Instant since)

@@ -19,7 +19,14 @@ public abstract record Decision
     /// <param name="MayCreate">If the key is gone, create it: only where no confirmed lease was lost.</param>
     public sealed record RenewLease(bool MayCreate, Reason Why) : Decision(Why);
 
-    public sealed record RaceForLease(Reason Why) : Decision(Why);
+    public sealed record RaceForLease(Reason Why) : Decision(Why)
+    {
+        /// <summary>On what grounds this node acquires the lock.</summary>
+        public Leadership.LockOrigin Origin { get; init; }
+    }
+
+    /// <summary>After a rollback of the DCS: overwrite the leader key if it still has this version.</summary>
+    public sealed record ReclaimLease(Cluster.DcsVersion Over, Reason Why) : Decision(Why);
 
     /// <summary>The node that has created the cluster puts the first leader key.</summary>
     public sealed record TakeLease(Reason Why) : Decision(Why);

@@ -10,6 +10,9 @@ namespace HaAgent.Core.Node;
 /// <param name="Deadline">Left by the last agent of this data directory; null: none.</param>
 public sealed record Adopted(NodeView Seen, Instant? Deadline) : NodeEvent;
 
+/// <summary>The record that the previous agent saved was read.</summary>
+public sealed record RecordLoaded(Server.NodeRecord Record) : NodeEvent;
+
 /// <summary>All readings of a turn, before its decision.</summary>
 /// <param name="Seen">Without regard to what it says of the state.</param>
 public sealed record Observed(NodeView Seen) : NodeEvent;

@@ -119,7 +119,13 @@ internal static class NodeFacts
 
     /// <summary>An unscheduled request that this version can act on.</summary>
     public static FailoverRequest? Request(this NodeView v) =>
-        v.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } ? request : null;
+        v.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } && !v.HasStaleRequest()
+            ? request
+            : null;
+
+    /// <summary>A rollback of the DCS has brought back the request in <c>/failover</c>.</summary>
+    public static bool HasStaleRequest(this NodeView v) =>
+        v.State.Store.Rollback?.StaleRequest is { } stale && v.Cluster?.Failover.Version == stale;
 
     public static bool RequestNamesMe(this NodeView v) => v.Request() is { } request && request.Candidate == v.Self;
 
@@ -174,6 +180,18 @@ internal static class NodeFacts
 
     /// <summary>The local history has left the cluster's, or a rewind has failed: leading with it would lose what the others have.</summary>
     public static bool HasLeftHistory(this NodeView v) => v.State.Lineage.State is RewindState.Needed or RewindState.Failed;
+
+    /// <summary>
+    /// The newest timeline of which the data directory has a checkpoint or, while no server runs, WAL.
+    /// </summary>
+    public static Timeline DirectoryTimeline(this NodeView v) => v.Directory() is { } directory
+        ? Model.Timeline.Max(directory.Checkpoint.Timeline, directory.WalEnd?.Timeline ?? default)
+        : Model.Timeline.Unknown;
+
+    /// <summary>The local history may hold commits that no leader has decided to replace.</summary>
+    public static bool HasNewerHistory(this NodeView v) => v.State.Data.Record.HasNewerHistory
+        || (v.Remote() is null && v.LeaderIsRunningPrimary()
+            && v.Cluster?.LeaderMember?.Timeline is { IsKnown: true } leaders && v.DirectoryTimeline() > leaders);
 
     public static bool HasTwinTimeline(this NodeView v) => v.State is { Lineage.State: RewindState.Failed, Lineage.HasTwin: true };
 

@@ -31,6 +31,8 @@ public sealed partial record NodeState
             ShutdownRequested = ShutdownRequested || woken.IsEndAsked,
             NameIsTaken = woken.IsNameTaken,
         },
+        RecordLoaded loaded => this with { Data = DataEvidence.From(loaded.Record) },
+        LockSought sought => this with { Leadership = Leadership.ObtainedBy(sought.Origin) },
         EndBegun => this with { ShutdownRequested = true },
 
         LeaseAsked asked => this with { Leadership = Leadership.Asked(asked.Request) },

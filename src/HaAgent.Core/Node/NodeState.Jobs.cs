@@ -84,12 +84,23 @@ public sealed partial record NodeState
         }
 
         var judged = new Comparison(leader, facts.LeaderTimeline, Store.LastLed?.LeaderMember?.Timeline ?? default);
-        return this with { Lineage = Lineage.Compared(judged, isTwin ? null : Divergence.Judge(facts)), Server = Server.MayRepair() };
+        return this with
+        {
+            Lineage = Lineage.Compared(judged, isTwin ? null : Divergence.Judge(facts)),
+            Server = Server.MayRepair(),
+            Data = DataAfterComparison(facts, isTwin),
+        };
     }
 
     private NodeState AfterRewind(HaSettings settings, RewindOutcome outcome, Instant at) => outcome switch
     {
-        RewindOutcome.Done => this with { Lineage = Lineage.Rewound(isChanged: true), Server = Server.MayRepair() },
+        RewindOutcome.Done =>
+            this with
+            {
+                Lineage = Lineage.Rewound(isChanged: true),
+                Server = Server.MayRepair(),
+                Data = Data.Rewound()
+            },
 
         // Two words against each other: look again.
         RewindOutcome.NotNeeded when Lineage.State == RewindState.Needed => RepairFailed(at) with { Lineage = Lineage.InDoubt() },

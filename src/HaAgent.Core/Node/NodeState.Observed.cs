@@ -14,6 +14,9 @@ public sealed partial record NodeState
     {
         var state = AfterDirectory(v).AfterServer(v).AfterWal(v).AfterStream(v).AfterStandbys(v).AfterMovement(v);
         state = state.AfterPause(v with { State = state }).AfterRemote(v);
+        state = state.AfterDcsRollback(v with { State = state });
+        state = state.AfterLockOrigin(v with { State = state });
+        state = state.AfterData(v with { State = state });
         state = state.AfterPicture(v with { State = state }).AfterClaim(v.Cluster);
         state = state with { Store = state.Store.Seen(isKnown: v.Cluster?.Find(v.Self) is not null, Store.ShortTimes.After(v.Cluster, v.Settings, v.Self, v.At), v.At) };
         state = state with { LeavingSince = v.Running() && ((ShutdownRequested && !v.Settings.Pause) || Operation is { IsAboutToStop: true } || !WantedSlots.ToCopy(v).IsEmpty) ? LeavingSince ?? v.At : null };
@@ -120,7 +123,13 @@ public sealed partial record NodeState
     {
         var wal = v.Running() && !v.IsPrimary() ? WalMovement.After(Wal, v.Sql()?.AskedAt ?? v.At, v.Position(), v.Settings.LoopWait) : null;
         var followsRemote = v.Settings.Standby is not null && wal is { HasMoved: true } && wal != Wal && v.Sql() is { ReplicationState: "streaming" };
-        return this with { Wal = wal, Lineage = followsRemote ? Lineage.Reopened() : Lineage };
+        var standstill = v.Sql() is { InRecovery: true } sql ? WalStandstill.After(Standstill, sql) : Standstill;
+        return this with
+        {
+            Wal = wal,
+            Standstill = v.Running() && !v.IsPrimary() ? standstill : null,
+            Lineage = followsRemote ? Lineage.Reopened() : Lineage,
+        };
     }
 
     /// <summary>It streams again, and replays nothing of it: PostgreSQL takes WAL of another timeline of the same number, and breaks off each time.</summary>
@@ -130,10 +139,24 @@ public sealed partial record NodeState
     /// <summary>Who has what of this primary's commits.</summary>
     private NodeState AfterStandbys(NodeView v) => v.Sql() switch
     {
-        { } sql when v.Settings.Sync.IsOn => this with { Replication = Replication.Looked(sql) },
+        { } sql when v.Settings.Sync.IsOn =>
+            this with { Replication = WithDistrusted(Replication.Looked(sql), v, sql) },
         null when v.Running() => this,
         _ => this with { Replication = Replication.Forgotten() },
     };
+
+    private StandbyProgress WithDistrusted(StandbyProgress progress, NodeView v, SqlReading.Answered sql)
+    {
+        if (sql.InRecovery)
+        {
+            return progress;
+        }
+
+        var members = ((v.Cluster ?? Store.Last)?.Members ?? []).RemoveAll(member => member.Name == v.Self);
+        var names = members.Select(member => member.Name.Value).Concat(progress.InForce.Names);
+        var distrusted = progress.Distrusted.After(sql, names, members, v.Settings);
+        return progress.Distrusts(distrusted, v.Cluster?.Sync, v.Self);
+    }
 
     /// <summary>A claim that takes the place of the own void one is another node's, and is left to it.</summary>
     private NodeState AfterClaim(ClusterState? cluster)

@@ -15,12 +15,17 @@ public sealed partial record NodeState
     public StoreState Store { get; private init; } = new();
     public ServerState Server { get; private init; } = new();
     public Lineage Lineage { get; private init; } = new();
+    public DataEvidence Data { get; private init; } = new();
+
     public LeadershipState Leadership { get; private init; } = new();
     public FailsafeState Failsafe { get; private init; } = new();
     public PromotionState Promotion { get; private init; } = new();
 
     /// <summary>Null where this node has no replica, or one that has never told its position.</summary>
     public WalMovement? Wal { get; private init; }
+
+    /// <summary>Null unless the local server is a replica that has answered a probe.</summary>
+    public WalStandstill? Standstill { get; private init; }
 
     /// <summary>Null unless this is a replica that should stream, and lacks WAL.</summary>
     public Starvation? Starvation { get; private init; }

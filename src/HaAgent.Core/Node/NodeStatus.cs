@@ -37,6 +37,9 @@ public sealed record NodeStatus
     /// <summary>Its position is left out of answers: it will not lead with it, and nobody is to wait for it.</summary>
     public bool WithholdsPosition { get; init; }
 
+    /// <summary>The timeline of the last leader that this node knows of, even if the DCS has lost it.</summary>
+    public Timeline ClusterTimeline { get; init; }
+
     /// <summary>It was a primary, another member leads now, and it may hold rows that the leader does not have. Checks for a replica answer 503.</summary>
     public bool RefusesReaders { get; init; }
 

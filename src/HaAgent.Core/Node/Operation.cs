@@ -18,6 +18,9 @@ public abstract record Operation
     /// <summary>It will stop the server that runs here, as soon as nothing speaks against it.</summary>
     public virtual bool IsAboutToStop => false;
 
+    /// <summary>It will replace the data directory.</summary>
+    public virtual bool ReplacesData => false;
+
     /// <summary>No cluster exists yet but the one that is being made here.</summary>
     public virtual bool CreatesCluster => false;
 

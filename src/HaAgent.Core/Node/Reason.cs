@@ -188,6 +188,27 @@ public enum ReasonId
     Healthiest,
     NoLeaderPrimary,
 
+    // Write gate
+    GateReadsWal,
+    GatePollsMembers,
+    GateRecoversFirst,
+    DataBehind,
+    DataUnverified,
+    NewerTimelineKnown,
+    AnotherIsPrimary,
+    AnotherHasMoreWal,
+    BehindStatus,
+    NotElectable,
+    WalStillArrives,
+    NewerHistoryKept,
+
+    // Rollback of the DCS
+    ReclaimLock,
+    RepairConfig,
+    RequestFromRollback,
+    LockFromRollback,
+    AwaitsReclaim,
+
     // Pause
     PauseNotRunning,
     PauseReleaseNotRunning,

@@ -10,7 +10,8 @@ public static class ReasonText
     public static string Render(NodeName self, Reason reason, bool paused)
     {
         var text = Authority(self, reason) ?? Gates(self, reason) ?? Stopped(reason) ?? Leading(self, reason)
-            ?? Replica(self, reason) ?? Paused(self, reason) ?? Ending(reason) ?? reason.Id.ToString();
+            ?? Replica(self, reason) ?? Paused(self, reason) ?? Ending(reason)
+            ?? GateReasonText.Render(reason) ?? reason.Id.ToString();
         return paused ? "PAUSE: " + text : text;
     }
 

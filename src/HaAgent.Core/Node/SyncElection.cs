@@ -10,7 +10,11 @@ internal static class SyncElection
 {
     /// <summary>A leader has bound itself: each commit that it acknowledged is where <c>/sync</c> says.</summary>
     /// <remarks>That holds on when the cluster has just become a standby, until a leader of it has removed the key.</remarks>
-    public static bool IsBinding(NodeView v) => (v.Settings.Sync.IsOn || v.Settings.Standby is not null) && v.Cluster is { Sync.IsActive: true };
+    public static bool IsBinding(NodeView v) =>
+        IsInForce(v) && v.Cluster is { Sync.IsActive: true } && !Eligibility.IsDcsInDoubt(v);
+
+    /// <summary>The settings make <c>/sync</c> count in an election.</summary>
+    public static bool IsInForce(NodeView v) => v.Settings.Sync.IsOn || v.Settings.Standby is not null;
 
     public static bool IsNamed(SyncState sync, NodeName name) =>
         sync.Leader == name || sync.Voters.Any(voter => string.Equals(voter, name.Value, StringComparison.OrdinalIgnoreCase));
@@ -23,6 +27,7 @@ internal static class SyncElection
 
     /// <summary>It wrote <c>/sync</c>, and has followed no later leader. If it has, what it has more than this node is that one's WAL.</summary>
     public static bool IsLostLeader(NodeView v, PeerReading peer) => IsBinding(v) && v.Cluster?.Sync.Leader == peer.Name
+        && !((peer.Answer as PeerAnswer.Answered)?.Timeline > v.Timeline())
         && ((v.State.Store.Loss?.Leader ?? peer.Name) == peer.Name || (peer.Answer is PeerAnswer.Answered told && told.Timeline < v.Timeline()));
 
     /// <summary>
@@ -38,15 +43,46 @@ internal static class SyncElection
     /// </summary>
     public static int VotesMissing(NodeView v)
     {
-        if (!IsBinding(v) || v.Cluster is not { Sync: { Quorum: > 0 } sync } || HasLedLast(v, sync))
+        if (Eligibility.IsDcsInDoubt(v))
+        {
+            return v.Settings.Sync.IsOn ? VotesMissingAfterRollback(v) : 0;
+        }
+
+        return IsBinding(v) && v.Cluster is { Sync: { Quorum: > 0 } sync } ? VotesMissing(v, sync) : 0;
+    }
+
+    private static int VotesMissing(NodeView v, SyncState sync)
+    {
+        if (!sync.IsActive || HasLedLast(v, sync))
         {
             return 0; // who led last has everything
         }
 
-        var votes = Candidates.Rivals(v).Count(peer => IsNamed(sync, peer.Name)
-            && Candidates.Of(v, peer.Name)?.Answer is PeerAnswer.Answered answer && IsNotAhead(v, peer.Name, answer));
+        var votes = Voters(v).Count(name => IsNamed(sync, name));
         return Math.Max(0, sync.Quorum + (IsNamed(sync, v.Self) ? 0 : 1) - votes);
     }
+
+    /// <summary>
+    /// All members are candidates. Only the last leader knows whether the <c>/sync</c> that it remembers or the one in
+    /// the DCS is newer, so the others need the votes of both. A node whose agent was not running may have missed even
+    /// more, and does not decide alone.
+    /// </summary>
+    private static int VotesMissingAfterRollback(NodeView v)
+    {
+        var (remembered, rollback) = (v.State.Data.Record.Sync, v.State.Store.Rollback);
+        var missing = VotesMissing(v, remembered);
+        if (rollback is { WasLeader: true, WasMissed: false } && remembered.Leader == v.Self)
+        {
+            return missing;
+        }
+
+        var hadCompany = remembered.IsActive && (remembered.Leader != v.Self || !remembered.Voters.IsEmpty);
+        var isAlone = rollback is not { WasMissed: false } && hadCompany && !Voters(v).Any();
+        return Math.Max(Math.Max(missing, VotesMissing(v, v.Cluster?.Sync ?? SyncState.Off)), isAlone ? 1 : 0);
+    }
+
+    private static IEnumerable<NodeName> Voters(NodeView v) => Candidates.Rivals(v).Select(peer => peer.Name)
+        .Where(name => Candidates.Of(v, name)?.Answer is PeerAnswer.Answered answer && IsNotAhead(v, name, answer));
 
     /// <summary>This node has all commits that the other has and that a client was told of.</summary>
     /// <remarks>

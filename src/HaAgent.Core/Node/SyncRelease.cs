@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -14,11 +15,19 @@ internal static class SyncRelease
         v.State.LeavingSince is { } since && since + (2 * v.Settings.LoopWait) is var latest && v.At < latest
             && v.Settings.Sync.IsOn && v.IsReplica() && v.LeaderIsAnother() && !v.StoreIsSilent()
             && v.Cluster is { Sync: { IsActive: true } sync } cluster && sync.Leader != v.Self && SyncElection.IsNamed(sync, v.Self)
-            && !(v.Settings.Sync.IsStrict && !cluster.Members.Any(member => member.Name != v.Self && member.Name != v.LeaderName() && member.IsRunning && !member.Tags.NoSync))
+            && (!v.Settings.Sync.IsStrict || v.State.Operation is { ReplacesData: true } || HasSubstitute(v, cluster))
                 ? latest
                 : null;
 
-    /// <summary>The tags that this node publishes while it is about to stop.</summary>
+    /// <summary>
+    /// The tags that this node publishes while it is about to stop, or must leave <c>/sync</c> to be verified.
+    /// </summary>
     public static HaSettings Announced(HaSettings settings, NodeState state) =>
-        state.LeavingSince is null || !settings.Sync.IsOn || settings.Tags.NoSync ? settings : settings with { Tags = settings.Tags.WithNoSync() };
+        (state.LeavingSince is not null || state.Data.Record.IsUnverified) && settings.Sync.IsOn
+            && !settings.Tags.NoSync
+            ? settings with { Tags = settings.Tags.WithNoSync() }
+            : settings;
+
+    private static bool HasSubstitute(NodeView v, ClusterState cluster) => cluster.Members.Any(member =>
+        member.Name != v.Self && member.Name != v.LeaderName() && member is { IsRunning: true, Tags.NoSync: false });
 }

@@ -53,6 +53,11 @@ internal static class SyncView
             return cluster.Sync.IsActive ? new Change.NoSync(cluster.Sync.Version) : null;
         }
 
+        if (state.MustEmptySync || v.State.Store.Rollback?.StaleSync == cluster.Sync.Version)
+        {
+            return new Change.OfSync(Quorum: 0, Standbys: [], cluster.Sync.Version);
+        }
+
         if (!state.AreInForce)
         {
             return null; // the plan knows what may happen between two rules, and not between three
@@ -91,7 +96,8 @@ internal static class SyncView
     /// <summary>In strict mode no standby is there to confirm a commit. Null: that cannot be told now.</summary>
     public static bool? AreCommitsDelayed(NodeView v) =>
         v.Settings.Sync is not { IsOn: true, IsStrict: true } ? false
-        : v.HasLease() && v.Cluster is { } cluster && v.Sql() is { InRecovery: false } sql ? SyncCandidates.Active(sql, cluster, v.Settings.Sync, v.Self, v.State.Replication.HasStalled).IsEmpty
+        : v.HasLease() && v.Cluster is { } cluster && v.Sql() is { InRecovery: false } sql
+            ? Trusted(v, sql, cluster).IsEmpty
         : null;
 
     /// <summary>
@@ -146,11 +152,20 @@ internal static class SyncView
     /// </summary>
     private static ImmutableArray<string> Active(NodeView v, SqlReading.Answered sql, ClusterState cluster, CommitNames inForce)
     {
-        var active = SyncCandidates.Active(sql, cluster, v.Settings.Sync, v.Self, v.State.Replication.HasStalled);
+        var active = Trusted(v, sql, cluster);
         return !active.IsEmpty || v.Settings.Sync.IsStrict
             ? active
             : [.. inForce.Names.Where(name => (cluster.Members.FirstOrDefault(member => Is(member.Name.Value, name)) is { } member ? !member.Tags.NoSync : !v.ListsAllMembers())
+                && !v.State.Replication.Distrusted.Names.Contains(name)
                 && v.State.Replication.StreamedAt.TryGetValue(name, out var at) && v.At < at + v.Settings.LoopWait)];
+    }
+
+    private static ImmutableArray<string> Trusted(NodeView v, SqlReading.Answered sql, ClusterState cluster)
+    {
+        var progress = v.State.Replication;
+        var senders = sql.WalSenders.RemoveAll(sender => progress.Distrusted.Names.Contains(sender.ApplicationName));
+        return SyncCandidates.Active(
+            sql with { WalSenders = senders }, cluster, v.Settings.Sync, v.Self, progress.HasStalled);
     }
 
     private static string Text(CommitRule rule, Places places) =>

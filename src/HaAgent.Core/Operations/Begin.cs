@@ -15,7 +15,10 @@ internal static class Begin
     public static Decision Primary(NodeView v, TimeSpan timeout, string label, Reason why) =>
         v.Settings.Standby is not null ? new StartJob(new JobSpec.StartReplica(v.Upstream(), timeout, label), ReasonId.StartAsStandbyLeader)
         : v.Guard.MissingSince is not null && !v.Paused() ? new Wait(ReasonId.NoGuard)
-        : WhenTooLate(v) ?? new StartJob(new JobSpec.StartPrimary(v.State.Leadership.Authority.FenceAt, timeout, label, v.LedFrom(), SyncView.NamesToRestartWith(v)), why);
+        : WhenTooLate(v) ?? WriteGate.BeforeStart(v) ?? new StartJob(StartPrimary(v, timeout, label), why);
+
+    private static JobSpec.StartPrimary StartPrimary(NodeView v, TimeSpan timeout, string label) =>
+        new(v.State.Leadership.Authority.FenceAt, timeout, label, v.LedFrom(), SyncView.NamesToRestartWith(v));
 
     /// <summary>
     /// What becomes writable now would have to be stopped at once, for the lease is about to end: first it is renewed. Null: there is time.

@@ -32,6 +32,7 @@ internal static class NextTimeline
     private static Timeline HighestKnown(NodeView v)
     {
         var highest = Timeline.Max(v.Timeline(), v.State.Lineage.WroteOn, v.Directory()?.Checkpoint.Timeline ?? default);
+        highest = Timeline.Max(highest, Eligibility.NewestTimeline(v), v.State.Data.Record.Reached.Timeline);
         foreach (var cluster in new[] { v.Cluster, v.State.Store.LastLed }.OfType<ClusterState>())
         {
             highest = Timeline.Max(highest, cluster.Timelines.Highest, cluster.ClusterTimeline);

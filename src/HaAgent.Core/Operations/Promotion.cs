@@ -48,6 +48,8 @@ internal static class Promotion
             ? new StartJob(new JobSpec.ReceiveRest(remote), new(ReasonId.RemoteMayHaveMore, new() { Node = remote.Name }))
             : null),
 
+        new("R19", v => HoldsKey(v) && MayPromote(v) ? WriteGate.BeforePromotion(v) : null),
+
         // Only the holder of the key promotes, and not past the instant at which it would have to stop again (S3). The number is reserved before,
         // so that a leader that dies at once has not taken it in secret.
         new("R20", v => HoldsKey(v) && MayPromote(v)

@@ -14,9 +14,12 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 
     public override bool IsAskedFor => true;
 
-    /// <summary>From the stop on: who waits for the copy must not take the stop for its end.</summary>
-    public override PostgresState? StateToShow(NodeView v) =>
-        !v.Running() || v.Job is { Label: JobSpec.Reinitialize } ? PostgresState.CreatingReplica : null;
+    public override bool IsAboutToStop => true;
+
+    public override bool ReplacesData => true;
+
+    /// <summary>From the start: the leader removes a member in this state from <c>/sync</c>.</summary>
+    public override PostgresState? StateToShow(NodeView v) => PostgresState.CreatingReplica;
 
     /// <summary>May it begin?</summary>
     /// <param name="force">What can be made again, or was asked for before, makes room.</param>
@@ -31,6 +34,8 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 
     internal static readonly ImmutableArray<Rule> Rules =
     [
+        new("O45", v => SyncRelease.Until(v) is { } until ? new Wait(ReasonId.AwaitsSyncRelease, until) : null),
+
         // Nothing is touched before another node is the running primary; and that node itself is asked before anything is removed (S5).
         new("O50", v => IsPossible(v) && v.Running() && !v.MayBeWritable() && v.RunningPrimary() is not null
             ? new StartJob(new JobSpec.Stop(JobSpec.Reinitialize, AtOnce: true), new(ReasonId.ReinitBegins, new() { Node = v.LeaderName() }))

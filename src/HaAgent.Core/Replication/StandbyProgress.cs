@@ -58,6 +58,14 @@ public sealed record StandbyProgress
     /// <summary><c>/sync</c> as it was when a write of it was begun: until another version is seen, that write has not arrived.</summary>
     public DcsVersion? Overwritten { get; private init; }
 
+    public DistrustedStandbys Distrusted { get; private init; } = DistrustedStandbys.None;
+
+    /// <summary>
+    /// A distrusted name may have acknowledged commits, so <c>/sync</c> must name no standby
+    /// until they have caught up again.
+    /// </summary>
+    public bool MustEmptySync { get; private init; }
+
     private static ImmutableHashSet<string> NoNames { get; } = ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>How far each standby has confirmed, and since when it stands there although there is more; by name, whatever its case.</summary>
@@ -119,6 +127,20 @@ public sealed record StandbyProgress
         return seen with { SafeAt = safeAt, Ready = Ready.Union(confirmed.Where(standby => standby.Value >= safeAt).Select(standby => standby.Key)) };
     }
 
+    /// <param name="sync"><c>/sync</c> as it is now; null while the DCS is unreachable.</param>
+    internal StandbyProgress Distrusts(DistrustedStandbys distrusted, SyncState? sync, NodeName self)
+    {
+        var voters = sync is { IsActive: true } ? sync.Voters.Add(sync.Leader.Value).Remove(self.Value) : [];
+        var hasAcknowledged = InForce.Names.Any(distrusted.Names.Contains);
+        var isEmptied = sync is not null && voters.IsEmpty && !IsStepping && Overwritten != sync.Version;
+        var progress = this with
+        {
+            Distrusted = distrusted,
+            MustEmptySync = !isEmptied && (MustEmptySync || hasAcknowledged || voters.Any(distrusted.Names.Contains)),
+        };
+        return hasAcknowledged ? progress with { SafeAt = default, Ready = NoNames } : progress;
+    }
+
     /// <summary>Who streams. A server that has just become primary has its standbys yet to come: they count as if they had been there.</summary>
     private IEnumerable<string> Present(ImmutableDictionary<string, Lsn> confirmed, SqlReading.Answered sql) =>
         IsOfPrimary || sql.InRecovery ? confirmed.Keys : confirmed.Keys.Union(SyncNames.Parse(sql.SynchronousStandbyNames)?.Names ?? [], StringComparer.OrdinalIgnoreCase);
@@ -130,7 +152,13 @@ public sealed record StandbyProgress
     /// The mode is off, or the server is down. A step that is under way goes on. The standbys of a server that has crashed get the time to come back
     /// to it.
     /// </summary>
-    internal StandbyProgress Forgotten() => None with { IsStepping = IsStepping, Overwritten = IsStepping ? Overwritten : null, StreamedAt = StreamedAt };
+    internal StandbyProgress Forgotten() => None with
+    {
+        IsStepping = IsStepping,
+        Overwritten = IsStepping ? Overwritten : null,
+        StreamedAt = StreamedAt,
+        MustEmptySync = MustEmptySync,
+    };
 
     /// <summary>A server was started. If there are names in its files, its checkpointer reads them before it does anything else.</summary>
     internal StandbyProgress Started() => this with { CommitsWait = true };

@@ -20,6 +20,8 @@ internal static class EmptyDirectory
             ? new DeleteInitialize(ReasonId.ClaimVoid)
             : null),
 
+        new("E18", v => v.Cluster is { Leader: null, Initialize: null } ? LockReclaim.AwaitPrimary(v) : null),
+
         // The claim is tied to the own member key, so that a lost reply still shows whose it is: first that key is there.
         new("E20", v => v.Cluster is { Leader: null, Initialize: null } cluster && v.Settings.MayBootstrap && WhyNotLead.Barred(v) is null && v.Promised() is null && !IsKnownToExist(v)
             ? cluster.Find(v.Self) is null ? new Wait(ReasonId.MayBootstrap) : new CreateInitialize(ReasonId.MayBootstrap)

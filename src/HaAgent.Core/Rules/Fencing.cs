@@ -20,7 +20,10 @@ internal static class Fencing
             ? new Fence(v.Authority.GuardAt, new(ReasonId.AdoptionNotConfirmed, new() { At = v.Authority.Until }))
             : null),
 
-        Rule.Automatic("F30", v => MayWrite(v) && v.LeaderIsAnother() ? new Fence(v.At, new(ReasonId.AnotherLeads, new() { Node = v.LeaderName() })) : null),
+        Rule.Automatic("F25", FenceIfDataWentBack),
+        Rule.Automatic("F30", v => MayWrite(v) && v.LeaderIsAnother() && !LockReclaim.IsAllowed(v)
+            ? new Fence(v.At, new(ReasonId.AnotherLeads, new() { Node = v.LeaderName() }))
+            : null),
 
         Rule.Automatic("F40", v => MayWrite(v) && v.Authority is NodeAuthority.Lease && v.Unlocked() ? new Fence(v.At, ReasonId.LeaderKeyGone) : null),
 
@@ -42,6 +45,14 @@ internal static class Fencing
         // Nobody would end the server if this agent were stopped now.
         Rule.Automatic("F70", v => MayWrite(v) && v.WhyUnguarded() is { } why ? new Fence(v.Authority.GuardAt, why) : null),
     ];
+
+    /// <summary>
+    /// A primary that did not pass the write gate: it was started by hand, or its host was reverted while it ran.
+    /// </summary>
+    private static Fence? FenceIfDataWentBack(NodeView v) =>
+        MayWrite(v) && v.Sql() is { InRecovery: false } && Eligibility.CheckPosition(v) is { } why
+            ? new(v.At, why)
+            : null;
 
     /// <summary>While it makes a new cluster, no other node can have a copy of what it writes.</summary>
     private static bool MayWrite(NodeView v) => v.MayBeWritable() && v.Authority is not NodeAuthority.Bootstrap;

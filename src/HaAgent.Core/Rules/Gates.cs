@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Server;
@@ -62,10 +63,11 @@ internal static class Gates
 
         // First contact with a store that knows no cluster: only the node that is primary (or stopped) may name it. A standby cluster has none.
         Rule.Automatic("G60", v => v.Settings.Standby is null && HasNoName(v) && v.Unlocked() && !v.State.Store.HasJoined && v.IsReplica()
+            && !v.State.Store.HasRolledBack
             ? new Exit(1, StopFirst: false, ReasonId.RunningAsReplicaWithoutInitialize)
             : null),
 
-        Rule.Automatic("G65", v => HasNoName(v) && (v.HasKey() || (v.Unlocked() && !v.State.Store.HasJoined)) && v.Directory() is { SystemIdentifier: var own }
+        new("G65", v => HasNoName(v) && MayNameCluster(v) && v.Directory() is { SystemIdentifier: var own }
             ? new WriteInitialize(own, KeyExists: v.Cluster?.Initialize is not null, new(ReasonId.RecordInitialize, new() { Text = own }))
             : null),
 
@@ -75,7 +77,32 @@ internal static class Gates
                 && ((v.HasKey() && v.HasLease()) || (v.IsLongUnled() && v.Paused() && v.State.Store.HasJoined && cluster.Initialize != ""))
             ? new WriteConfig(cluster.ConfigVersion, ReasonId.RestoreConfig)
             : null),
+        new("G75", RepairAfterRollback),
     ];
+
+    /// <summary>
+    /// In a pause, only a node that was in the cluster restores its name: without it the pause cannot be ended.
+    /// </summary>
+    private static bool MayNameCluster(NodeView v) => v.Paused()
+        ? v.State.Store.HasJoined && v.Cluster?.Initialize is null && ((v.HasKey() && v.HasLease()) || v.IsLongUnled())
+        : v.HasKey() || (v.Unlocked() && !v.State.Store.HasJoined);
+
+    private static Decision? RepairAfterRollback(NodeView v)
+    {
+        if (v.Cluster is not { } cluster || v.State.Store.Rollback is not { } rollback)
+        {
+            return null;
+        }
+
+        // A node that merely finds its name in a restored leader key may itself have missed changes.
+        var leads = v.HasKey() && v.HasLease() && v.State.Leadership.Origin == LockOrigin.Incumbent;
+        if (rollback.StaleConfig == cluster.ConfigVersion && (leads || (v.Paused() && v.IsLongUnled())))
+        {
+            return new WriteConfig(cluster.ConfigVersion, ReasonId.RepairConfig);
+        }
+
+        return leads && v.HasStaleRequest() ? Switchover.Clear(v, ReasonId.RequestFromRollback) : null;
+    }
 
     private static bool IsHandingOver(NodeView v) => v.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
 

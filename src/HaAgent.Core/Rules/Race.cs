@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
@@ -18,7 +19,8 @@ internal static class Race
 
         new("R50", v => WhyNotLead.Now(v) is { } why ? new Wait(why, why.Id is ReasonId.HeldBack or ReasonId.HasPromised ? why.Facts.At : null) : null),
 
-        new("R58", v => IsCalled(v) ? Take(v, ReasonId.RequestedCandidate) : null),
+        new("R52", v => !Eligibility.IsForced(v) && Eligibility.CheckData(v) is { } why ? new Wait(why) : null),
+        new("R58", v => IsCalled(v) ? TakeUnlessPrimaryRuns(v, ReasonId.RequestedCandidate) : null),
 
         // The store dropped the lease sooner than it promised: its word alone does not prove the old leader dead.
         new("R60", v => v.State.Store.Loss is { Early: true } loss && Candidates.Of(v, loss.Leader) is null && Address(v, loss) is { } leader
@@ -43,6 +45,9 @@ internal static class Race
         new("R70", v => Candidates.AreIn(v, v.State.Store.Loss?.At ?? default) ? null
             : v.State.Peers.AskingSince is null ? new AskPeers(Candidates.Rivals(v), Candidates.Timeout, ReasonId.RaceAskPeers)
             : new Wait(ReasonId.RacePeersAsked, Candidates.LookAgain(v))),
+
+        new("R71", WaitForReclaim),
+        new("R72", v => Eligibility.CheckIncomingWal(v) is { } why ? new Wait(why, Again(v)) : null),
 
         // Given away, the key is for who has all of it. As long as somebody may, whom we have not heard: not for longer than a lease.
         new("R73", v => GivenAwayAhead(v) is { } loss && v.At < loss.At + v.Settings.Ttl && Candidates.ToHearFrom(v).Any(peer => !HasTold(v, peer.Name))
@@ -72,14 +77,40 @@ internal static class Race
         // Among equal candidates, prefer one with copies of the permanent logical slots.
         new("R88", YieldToCandidateWithSlots),
 
-        new("R90", v => Take(v, ReasonId.Healthiest)),
+        new("R90", v => TakeUnlessPrimaryRuns(v, ReasonId.Healthiest)),
     ];
 
     private static Wait? YieldToCandidateWithSlots(NodeView v) => SlotCopies.BetterCandidate(v) is var (name, until)
         ? new Wait(new(ReasonId.AnotherHasSlots, new() { Node = name }), Instant.Min(until, Again(v)))
         : null;
 
-    private static RaceForLease Take(NodeView v, ReasonId why) => new(new(why, new() { Mine = v.Position() }));
+    private static RaceForLease Take(NodeView v, ReasonId why) =>
+        new(new(why, new() { Mine = v.Position() })) { Origin = OriginOf(v, why) };
+
+    private static LockOrigin OriginOf(NodeView v, ReasonId why)
+    {
+        if (why != ReasonId.RequestedCandidate)
+        {
+            return LockOrigin.Election;
+        }
+
+        return Eligibility.IsForced(v) ? LockOrigin.ManualFailover : LockOrigin.Switchover;
+    }
+
+    private static Decision TakeUnlessPrimaryRuns(NodeView v, ReasonId why) =>
+        v.Settings.Standby is null && Eligibility.CheckOtherPrimaries(v) is { } primary
+            ? new Wait(primary, Again(v))
+            : Take(v, why);
+
+    /// <summary>
+    /// The last leader need not wait for itself once every member has answered without being a primary.
+    /// </summary>
+    private static Wait? WaitForReclaim(NodeView v)
+    {
+        var haveAllAnswered = Candidates.Rivals(v).All(peer => Candidates.Of(v, peer.Name)?.Answer
+            is PeerAnswer.Answered { InRecovery: true } or PeerAnswer.Unreachable { Why: PeerSilence.NoPosition });
+        return v.State.Store.Rollback is { WasLeader: true } && haveAllAnswered ? null : LockReclaim.AwaitPrimary(v);
+    }
 
     /// <summary>
     /// A named candidate asks nobody: the old leader handed over to it, or the operator decided. A key that expired was handed over by nobody, and

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
@@ -29,6 +30,8 @@ internal static class Renewal
             ? new ReleaseLease(default, promise.Until - v.At, new(ReasonId.HasPromised, new() { Node = promise.To, At = promise.Until }))
             : null),
 
+        new("L09", ReclaimAfterRollback),
+
         // A restarted agent over a running primary: its lease is not lost, only unknown. The store may still hold the key in
         // our name, or nobody's; a lease that was never confirmed here may be made anew, one that was may not.
         new("L10", v => !v.Guard.Fired && v.State.Leadership.Authority is NodeAuthority.Provisional && (v.HasKey() || v.StoreIsSilent()) && v.RenewalDue()
@@ -39,6 +42,18 @@ internal static class Renewal
             ? new RenewLease(MayCreate: false, new(v.StoreIsSilent() ? ReasonId.StoreSilent : ReasonId.RenewalDue, new() { At = v.State.Leadership.Authority.Until }))
             : null),
     ];
+
+    private static Decision? ReclaimAfterRollback(NodeView v)
+    {
+        if (!LockReclaim.IsAllowed(v))
+        {
+            return null;
+        }
+
+        return v.RenewalDue()
+            ? new ReclaimLease(v.Cluster?.Leader?.Version ?? DcsVersion.Absent, ReasonId.ReclaimLock)
+            : new Wait(ReasonId.ReclaimLock, v.State.Leadership.RenewAt);
+    }
 
     /// <summary>The key is ours by our own account or by the store's, and we have not given it away.</summary>
     private static bool KeepsLease(NodeView v) =>

@@ -14,13 +14,20 @@ internal static class Repair
 
     public static readonly ImmutableArray<Rule> OfStoppedServer =
     [
+        // The timeline of a crashed server is known only from its WAL files.
+        Rule.Automatic("W02", v => v.State.Lineage.State == RewindState.CheckDue && v.Directory() is { WalEnd: null }
+            ? new Wait(ReasonId.GateReadsWal)
+            : null),
+
         // Until the new leader has checkpointed its control file speaks of the old timeline, and pg_rewind would find nothing to do.
-        Rule.Automatic("W05", v => v.Settings.UsePgRewind && (v.State.Lineage.State == RewindState.Needed || MustRewindBlindly(v)) && v.RunningPrimary() is { } leader
+        Rule.Automatic("W05", v => MayRewind(v) && (v.State.Lineage.State == RewindState.Needed || MustRewindBlindly(v))
+                && v.RunningPrimary() is { } leader
                 && leader.Remote is null && v.Cluster?.LeaderMember is { CheckpointAfterPromote: false }
             ? new Wait(new(ReasonId.RewindAwaitsCheckpoint, new() { Node = leader.Name }))
             : null),
 
-        Rule.Automatic("W10", v => v.Settings.UsePgRewind && v.RunningPrimary() is { } leader && (v.State.Lineage.State == RewindState.Needed || MustRewindBlindly(v))
+        Rule.Automatic("W10", v => MayRewind(v) && v.RunningPrimary() is { } leader
+                && (v.State.Lineage.State == RewindState.Needed || MustRewindBlindly(v))
             ? Begin.Repair(v, new JobSpec.Rewind(leader), new(ReasonId.RewindNeeded, new() { Node = leader.Name }))
             : null),
 
@@ -91,8 +98,20 @@ internal static class Repair
     /// After a crash the local end of history is not known before recovery, and recovering as a replica would serve rows that may
     /// not have survived. pg_rewind recovers first by itself, and finds out itself whether there is anything to do.
     /// </summary>
+    /// <remarks>
+    /// After a rollback of the DCS, a higher timeline number does not prove that the leader's history is newer.
+    /// </remarks>
     private static bool MustRewindBlindly(NodeView v) =>
-        v.State.Lineage.State == RewindState.CheckDue && !IsCleanlyStopped(v) && v.Cluster?.LeaderMember?.Timeline > v.Directory()?.Checkpoint.Timeline;
+        v.State.Lineage.State == RewindState.CheckDue && !IsCleanlyStopped(v) && !v.State.Store.HasRolledBack
+        && v.Cluster?.LeaderMember?.Timeline > v.DirectoryTimeline() && !IsOlderCopy(v);
+
+    /// <summary>
+    /// The WAL ends before the cluster left this timeline. Crash recovery would append a checkpoint record that the
+    /// leader's history lacks and that pg_rewind does not remove, so the server must recover as a standby.
+    /// </summary>
+    private static bool IsOlderCopy(NodeView v) => v.State.Data.BehindAt is not null
+        || (v.Directory()?.WalEnd is { } end && v.Cluster?.History is { } history
+            && history.Any(line => line.ParentTimeline == end.Timeline && end.Lsn < line.SwitchPoint));
 
     /// <remarks>
     /// Not while nobody leads: who might has no time for it. Where the settings allow no repair, the answer still decides whether the server gets readers. One that
@@ -121,11 +140,15 @@ internal static class Repair
         || ((v.Remote() is not null || v.Sql() is { ReplicationState: "streaming" }) && v.State.Server.RepairFailedAt is { } at && v.At < at + BetweenRefusals);
 
     /// <summary>When a whole cluster is to follow another one, all its members have left that one's history: no setting means to remove them all.</summary>
-    private static bool MayDiscard(NodeView v) => v.Settings.RemoveDataDirectoryOnDivergedTimelines && v.Settings.Standby is null;
+    private static bool MayDiscard(NodeView v) =>
+        v.Settings.RemoveDataDirectoryOnDivergedTimelines && v.Settings.Standby is null && !v.HasNewerHistory();
 
-    private static bool MayRewindOrDiscard(NodeView v) => v.Settings.UsePgRewind || MayDiscard(v);
+    private static bool MayRewind(NodeView v) => v.Settings.UsePgRewind && !v.HasNewerHistory();
 
-    private static bool MayDiscardAfterFailure(NodeView v) => v.Settings.RemoveDataDirectoryOnRewindFailure || MayDiscard(v);
+    private static bool MayRewindOrDiscard(NodeView v) => MayRewind(v) || MayDiscard(v);
+
+    private static bool MayDiscardAfterFailure(NodeView v) =>
+        (v.Settings.RemoveDataDirectoryOnRewindFailure && !v.HasNewerHistory()) || MayDiscard(v);
 
     private static bool LeaderComesUp(NodeView v) =>
         v.Cluster?.LeaderMember is { ConnUrl: not null, Role: "replica" or "promoted" or "primary" };

@@ -48,6 +48,7 @@ internal static class RunningJob
     /// <summary>Another node is the known, reachable, running primary of the same system identifier (S5).</summary>
     private static bool MayRepair(NodeView v, JobView job) =>
         v.Cluster is { } cluster && v.RunningPrimary() is { } primary
+        && (job.Spec is JobSpec.Discard { Reason: DiscardReason.Requested } || !v.HasNewerHistory())
         && (v.Directory() is { } directory ? cluster.Initialize == directory.SystemIdentifier : IsAskedFor(v, job, cluster))
         && (job.Spec is not JobSpec.Rewind { Leader.Name: var from } || from == primary.Name); // another may lead since it was begun
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Server;
@@ -19,7 +20,9 @@ internal static class RunningPrimary
         new("P10", v => v.StoreIsSilent() ? new Wait(new(ReasonId.StoreSilent, new() { At = v.Authority.Until })) : null),
 
         // A restarted agent, or the end of a pause: nobody holds the key. A primary that knows of no newer timeline may take it.
-        Rule.Automatic("P20", v => v.Cluster is { Leader: null, ClusterTimeline: var newest } && v.Timeline().IsKnown && v.Timeline() < newest
+        Rule.Automatic("P20", v => v.Cluster is { Leader: null, ClusterTimeline: var recorded }
+            && Timeline.Max(recorded, Eligibility.NewestTimeline(v)) is var newest
+            && v.Timeline().IsKnown && v.Timeline() < newest
             ? new Fence(v.At, new(ReasonId.TimelineBehind, new() { MyTimeline = v.Timeline(), TheirTimeline = newest }))
             : null),
 

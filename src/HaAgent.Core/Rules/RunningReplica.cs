@@ -22,6 +22,9 @@ internal static class RunningReplica
 
         .. Repair.OfRunningReplica,
 
+        Rule.Automatic("R33", v => v.HasLeftHistory() && v.HasNewerHistory()
+            ? new Wait(new(ReasonId.NewerHistoryKept, new() { MyTimeline = v.Timeline() }))
+            : null),
         Rule.Automatic("R34", v => v.LeaderIsAnother() && v.HasLeftHistory()
             ? new Wait(new(Repair.IsAllowed(v) ? ReasonId.RewindNeeded : ReasonId.DivergedAndLeft, new() { Node = v.LeaderName(), MyTimeline = v.Timeline() }))
             : null),

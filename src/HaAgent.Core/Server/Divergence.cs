@@ -58,9 +58,10 @@ internal static class Divergence
             return facts.Local.Lsn > switchPoint;
         }
 
-        // A clean shutdown leaves one record after the last data: equal only if the leader went on from right behind it.
+        // A clean shutdown leaves one record after the last data. A directory that ends before the switch point is an
+        // older copy of the same timeline.
         return facts.Local.Lsn >= switchPoint ? true
-            : facts.LocalEndOfCheckpoint.IsKnown ? facts.LocalEndOfCheckpoint != switchPoint
+            : facts.LocalEndOfCheckpoint.IsKnown ? facts.LocalEndOfCheckpoint > switchPoint
             : null;
     }
 }

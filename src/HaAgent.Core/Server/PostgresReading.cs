@@ -56,6 +56,18 @@ public abstract record DataDirectory
     {
         /// <summary>A rewind was broken off in it: no server may be started from it.</summary>
         public bool Damaged { get; init; }
+
+        /// <summary>
+        /// Identifies this copy of the data: it survives a reboot or a remount, and differs in a copy or a restore.
+        /// Empty if it is not known.
+        /// </summary>
+        public string CopyId { get; init; } = "";
+
+        /// <summary>
+        /// The end of the WAL in <c>pg_wal</c> on its newest timeline, including an incomplete last record. Null unless
+        /// it was read while no server ran; <see cref="WalPosition.Unknown"/> if there is no readable WAL.
+        /// </summary>
+        public WalPosition? WalEnd { get; init; }
     }
 }
 
@@ -172,6 +184,9 @@ public abstract record SqlReading
 public sealed record WalSender(
     int Pid, string User, string ApplicationName, string? ClientAddress, string State, string SyncState, int SyncPriority, Lsn Flushed)
 {
+    /// <summary>The replication slot that the connection holds; null if it holds none.</summary>
+    public string? Slot { get; init; }
+
     public Lsn Written { get; init; }
     public Lsn Replayed { get; init; }
 }

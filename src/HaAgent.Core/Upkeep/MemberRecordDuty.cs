@@ -51,6 +51,10 @@ internal static partial class MemberRecordDuty
             UsableLogicalSlots = SlotCopies.UsableHere(v),
             Copied = v.Postgres.Copied,
             Trouble = Trouble.Of(v),
+            ReportsDcsRollback = v.State.Store.Rollback is not null,
+            ClusterTimeline = v.State.Data.Record.HasNewerHistory ? default : v.State.Data.Record.ClusterTimeline,
+            RollbackReports = v.HasLease() ? RollbackReports(v) : 0,
+            IsDataUnverified = v.State.Data.Record.IsUnverified,
             ShortTtl = v.State.Store.ShortTimes.InForce ? v.Settings.Ttl : null,
         };
         return MemberRecordWriter.Write(IsMeasured(v, state) && v.Sql() is { } sql ? Measured(fields, sql) : fields);
@@ -58,6 +62,9 @@ internal static partial class MemberRecordDuty
 
     /// <summary>Positions alone are published at each tick, and the first time.</summary>
     public static bool IsTime(NodeView v, Instant? last) => v.IsTick || last is null;
+
+    private static int RollbackReports(NodeView v) =>
+        v.Cluster?.Members.Count(member => member.ReportsDcsRollback && member.Name != v.Self) ?? 0;
 
     private static bool IsMeasured(NodeView v, PostgresState state) =>
         state is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting

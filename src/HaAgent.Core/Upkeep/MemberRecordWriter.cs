@@ -49,6 +49,21 @@ public sealed record MemberRecordFields
 
     /// <summary>What this member cannot mend by itself, or has failed to so far, as a sentence; null: nothing.</summary>
     public string? Trouble { get; init; }
+
+    /// <inheritdoc cref="Cluster.Member.ReportsDcsRollback"/>
+    public bool ReportsDcsRollback { get; init; }
+
+    /// <inheritdoc cref="Cluster.Member.ClusterTimeline"/>
+    public Timeline ClusterTimeline { get; init; }
+
+    /// <summary>
+    /// On the leader, how many other members report a rollback of the DCS. Publishing it rewrites the leader's record,
+    /// which shows those members that the leader is alive and not restored from the snapshot.
+    /// </summary>
+    public int RollbackReports { get; init; }
+
+    /// <inheritdoc cref="Cluster.Member.IsDataUnverified"/>
+    public bool IsDataUnverified { get; init; }
 }
 
 /// <summary>The value of <c>members/&lt;name&gt;</c>.</summary>
@@ -129,6 +144,22 @@ public static class MemberRecordWriter
         if (fields.Trouble is { } trouble)
         {
             about["trouble"] = trouble;
+        }
+
+        if (fields.ReportsDcsRollback)
+        {
+            about["dcs_rollback"] = true;
+            about["cluster_timeline"] = fields.ClusterTimeline.Value;
+        }
+
+        if (fields.RollbackReports > 0)
+        {
+            about["dcs_rollback_reports"] = fields.RollbackReports;
+        }
+
+        if (fields.IsDataUnverified)
+        {
+            about["data_unverified"] = true;
         }
 
         return about;

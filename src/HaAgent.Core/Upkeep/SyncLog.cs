@@ -41,6 +41,11 @@ internal static partial class SyncLog
     [LoggerMessage(EventId = 2080, Level = LogLevel.Warning, Message = "/sync names the standby {Standby}, which is not a member of the cluster now. The leader will remove it from /sync when that is safe")]
     public static partial void StandbyIsNoMember(ILogger logger, string standby);
 
+    [LoggerMessage(EventId = 2082, Level = LogLevel.Warning,
+        Message = "A name cannot be used as a synchronous standby: {Problem}. Give each other replication client an "
+            + "application_name of its own")]
+    public static partial void Distrusted(ILogger logger, string problem);
+
     [LoggerMessage(EventId = 2081, Level = LogLevel.Warning, Message = "Somebody else has changed /sync, which only the leader should write. The leader will correct what is wrong there. It is now: {Content}")]
     public static partial void Edited(ILogger logger, string content);
 }

@@ -15,6 +15,7 @@ internal sealed class SyncWarnings(ILogger logger)
     private readonly HashSet<string> _expected = [];
     private string? _seen;
     private bool _isDelayed;
+    private string? _distrusted;
     private string? _stalled;
     private string? _shortfall;
     private string? _noMember;
@@ -34,6 +35,7 @@ internal sealed class SyncWarnings(ILogger logger)
             }
         }
 
+        Tell(ref _distrusted, v.State.Replication.Distrusted.Problem, SyncLog.Distrusted);
         Tell(ref _stalled, SyncView.Stalled(v), SyncLog.StandbyStalled);
         if (v.Cluster is { } cluster && v.Sql() is { } sql) // or nothing is known, which is not the same as mended
         {
@@ -86,7 +88,8 @@ internal sealed class SyncWarnings(ILogger logger)
 
     private void LookForEdits(NodeView v)
     {
-        var now = v.Settings.Sync.IsOn && v.HasLease() && v.HasKey() && v.Cluster is { } cluster ? Describe(cluster.Sync) : null;
+        var now = v.Settings.Sync.IsOn && v.HasLease() && v.HasKey() && v.State.Store.Rollback is null
+            && v.Cluster is { } cluster ? Describe(cluster.Sync) : null;
         if (now is not null && _seen is not null && now != _seen)
         {
             if (!_expected.Contains(now))

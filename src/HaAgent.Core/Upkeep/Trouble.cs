@@ -12,7 +12,43 @@ internal static class Trouble
     private const string LogSays = "the log of this member says why";
 
     /// <returns>A sentence without a full stop; null: nothing.</returns>
-    public static string? Of(NodeView v)
+    public static string? Of(NodeView v) => OfEvidence(v) ?? OfServer(v);
+
+    private static string? OfEvidence(NodeView v)
+    {
+        if (v.State.Data.Record.HasNewerHistory)
+        {
+            return "its history may be newer than the leader's, so it is neither rewound nor removed: decide which "
+                + "history to keep (docs/restore.md); haagentctl reinit discards this one";
+        }
+
+        if (v.Unlocked() && v.IsReplica() && !v.Paused() && WhyNoElection(v) is { } objection)
+        {
+            return objection;
+        }
+
+        return v.HasLease() && v.State.Replication.Distrusted.Problem is { } problem
+            ? $"{problem}; that name cannot be a synchronous standby"
+            : null;
+    }
+
+    private static string? WhyNoElection(NodeView v)
+    {
+        if (LockReclaim.AwaitPrimary(v) is not null)
+        {
+            return "the DCS was restored or wiped: waiting up to one ttl for the primary to reclaim the leader lock";
+        }
+
+        return (Eligibility.CheckData(v) ?? Eligibility.CheckIncomingWal(v)) is { } objection
+            ? ReasonText.Render(v.Self, objection, paused: false) + "; haagentctl failover overrides this"
+            : null;
+    }
+
+    /// <summary>A failure from before the server stopped was about another leader or another history.</summary>
+    private static bool HasRepairFailedSinceStop(NodeView v) =>
+        v.State.Server.RepairFailedAt >= ((v.Postgres.Process as ServerProcess.None)?.Since ?? default);
+
+    private static string? OfServer(NodeView v)
     {
         var (server, isDown) = (v.State.Server, !v.Running());
         return v.LeaderIsAnother() && v.HasLeftHistory() && !Repair.IsAllowed(v) && !v.Paused()
@@ -21,7 +57,8 @@ internal static class Trouble
                     : "its data has left the history of the leader, and the settings forbid the repair: haagentctl reinit replaces it"
             : isDown && server.FailedCopies.Count is > 0 and var count
                 ? string.Create(CultureInfo.InvariantCulture, $"no copy of the cluster could be made in {count} {(count == 1 ? "try" : "tries")}: {LogSays}")
-            : isDown && server.RepairFailedAt is not null && v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed
+            : isDown && HasRepairFailedSinceStop(v)
+                && v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed
                 ? $"its data could not yet be brought back to the history of the leader: {LogSays}"
             : server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(v) ? $"it was a primary, and its history cannot be compared with the leader's: {LogSays}"
             : isDown && server.StartFailed is not null ? $"PostgreSQL does not start: {LogSays}"

@@ -42,7 +42,7 @@ public sealed class EtcdClient : IDisposable
     {
         var (reply, sentAt) = await ReadPrefixAsync(notAfter, stop);
         return reply.Message is { } range
-            ? new DcsReading.Answered(ClusterStateParser.Parse(Stored(range)), sentAt)
+            ? new DcsReading.Answered(Parse(range), sentAt)
             : new DcsReading.Silent(Fail(reply.Status));
     }
 
@@ -209,6 +209,9 @@ public sealed class EtcdClient : IDisposable
             stop);
         return (reply, sentAt);
     }
+
+    private ClusterState Parse(RangeResponse range) =>
+        ClusterStateParser.Parse(Stored(range), earlier: null, range.Header.ClusterId, Connection.Guard.Epoch);
 
     private IEnumerable<StoredKey> Stored(RangeResponse range) =>
         range.Kvs.Select(key => EtcdTransactions.Stored(key, _keys.Prefix));

@@ -39,7 +39,6 @@ internal sealed class EtcdConnection : IDisposable
         _log = log;
         Notices = new(log);
         Login = new(options.User, options.SectionName, Notices, log);
-        Guard = new(clock, () => _timing.Ttl);
         Endpoints = new(options.Endpoints, connect ?? Connect, random);
         _discovery = options.Endpoints[0].Scheme == SrvDiscovery.Scheme
             ? new(new(options, new(options.NameServers), clock), Endpoints, clock, log)
@@ -47,7 +46,7 @@ internal sealed class EtcdConnection : IDisposable
     }
 
     public EtcdEndpoints Endpoints { get; }
-    public TermGuard Guard { get; }
+    public TermGuard Guard { get; } = new();
     public EtcdNotices Notices { get; }
     public RoundTrips RoundTrips { get; } = new();
 
@@ -176,6 +175,7 @@ internal sealed class EtcdConnection : IDisposable
             return GrpcReply<TResponse>.Failed(Dropped(attempt.Endpoint));
         }
 
+        var known = Guard.Known;
         var hadTime = attempt.Deadline - Now;
         var reply = await channel.UnaryAsync(method, request, new GrpcCall(hadTime, token), stop);
         if (reply.Message is not { } answer)
@@ -189,8 +189,15 @@ internal sealed class EtcdConnection : IDisposable
         }
 
         RoundTrips.Add(hadTime - (attempt.Deadline - Now));
-        return Guard.Judge(method.Header(answer)) is { } fault
-            ? GrpcReply<TResponse>.Failed(GrpcStatus.StaleMember(fault).From(attempt.Endpoint))
+
+        // A token from a lagging member does no harm, and the read that proves a restore needs one.
+        if (request is AuthenticateRequest)
+        {
+            return reply;
+        }
+
+        return Guard.Judge(method.Header(answer), known, request is RangeRequest { Serializable: false }) is { } fault
+            ? GrpcReply<TResponse>.Failed(fault.From(attempt.Endpoint))
             : reply;
     }
 
@@ -209,7 +216,14 @@ internal sealed class EtcdConnection : IDisposable
     /// <summary>Changes to the next endpoint, if this one is still in use and had enough time to answer.</summary>
     public void Leave(EtcdEndpoint endpoint, GrpcStatus status, TimeSpan hadTime)
     {
-        if (IsAtFault(status, hadTime) && Endpoints.Leave(endpoint))
+        if (!IsAtFault(status, hadTime))
+        {
+            return;
+        }
+
+        // A token names a Raft index. A restored etcd does not reject it, but waits until its log reaches that index.
+        Login.ForgetToken();
+        if (Endpoints.Leave(endpoint))
         {
             MembersMayHaveChanged = true;
             DcsLog.EndpointLeft(_log, endpoint.ToString(), Endpoints.Current.ToString(), status.ToString());

@@ -159,6 +159,9 @@ public sealed class EtcdDcs : IDcs, INameLeases
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
         _leader.RenewAsync(mayCreate, notAfter, stop);
 
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
+        _leader.ReclaimAsync(over, notAfter, stop);
+
     public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => _leader.ReleaseAsync(notAfter, stop);
 
     public async Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop)
@@ -277,7 +280,8 @@ public sealed class EtcdDcs : IDcs, INameLeases
     /// <summary>The own lease, granted if there is none or its length has changed.</summary>
     private async Task<LeaseState?> LeaseAsync(Instant notAfter, CancellationToken stop)
     {
-        if (_lease.Current is { } current && current.Asked == _connection.Timing.Ttl)
+        if (_lease.Current is { } current && current.Asked == _connection.Timing.Ttl
+            && current.Epoch == _connection.Guard.Epoch)
         {
             return current;
         }

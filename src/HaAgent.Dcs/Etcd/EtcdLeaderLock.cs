@@ -30,6 +30,9 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
     /// <summary>The store has told this process at least once that it holds the key. So there is no key of a predecessor left to take over.</summary>
     private bool _hasHeld;
 
+    /// <summary>The <see cref="TermGuard.Epoch"/> in which this process last held the key.</summary>
+    private long _heldInEpoch;
+
     private volatile bool _isNameUnclear;
 
     /// <summary>The leases of earlier agents of this node; null if the name was not checked.</summary>
@@ -67,6 +70,17 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) =>
         PutAnewAsync(id => EtcdTransactions.Set(keys.LeaderPath, self.Value, id), notAfter, stop);
+
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop)
+    {
+        var seen = cache.Find(DcsKeys.Leader);
+        if (IsNameUnclear && IsOurs(seen) && MayBeNamesakes(seen))
+        {
+            return Task.FromResult(LeaseAnswer.Unknown("the leader key may belong to another agent of the same name"));
+        }
+
+        return PutAnewAsync(id => EtcdTransactions.SetAt(keys.LeaderPath, self.Value, over.Value, id), notAfter, stop);
+    }
 
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
         RunAsync(attempt => RenewOnceAsync(mayCreate, attempt, stop), notAfter, stop);
@@ -127,7 +141,11 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
     /// <summary>Whether a key with the own name is bound to the lease of another agent, or may be.</summary>
     private bool MayBeNamesakes(StoredKey key) =>
-        key.Lease != 0 && !_ownLeases.Contains(key.Lease) && (_hasHeld || IsNameUnclear || IsOfLaterAgent(key.Lease));
+        key.Lease != 0 && !_ownLeases.Contains(key.Lease)
+        && (IsNameUnclear || (!MayBeRestored && (_hasHeld || IsOfLaterAgent(key.Lease))));
+
+    /// <summary>A restore of etcd can bring back the key of any earlier agent of this node.</summary>
+    private bool MayBeRestored => _connection.Guard.Epoch != _heldInEpoch;
 
     /// <summary>Two agents that start together both pass the name check, because neither has a key yet.</summary>
     private bool IsOfLaterAgent(long leaseId) =>
@@ -251,6 +269,12 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
                 $"cluster {header.ClusterId:x} answers, the lease is of cluster {current.Cluster:x}"));
         }
 
+        if (current.Epoch != _connection.Guard.Epoch)
+        {
+            return GrpcReply<LeaseAnswer>.Failed(
+                GrpcStatus.Unconfirmed("etcd was replaced or restored after the lease was renewed"));
+        }
+
         if (key is null)
         {
             return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld("the leader key does not exist") with { IsFree = true });
@@ -281,7 +305,7 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
         _createRevision = key.CreateRevision;
         _term = new(current.Id, key.CreateRevision);
-        _hasHeld = true;
+        (_hasHeld, _heldInEpoch) = (true, _connection.Guard.Epoch);
         return GrpcReply<LeaseAnswer>.Of(
             new(LeaseOutcome.Held, current.SentAt, current.GuaranteedFor, $"lease {current.Id:x}") { LeaseId = current.Id });
     }

@@ -13,6 +13,9 @@ namespace HaAgent.Dcs.Etcd;
 /// <param name="Term">Raft term of the answer, and the cluster that gave it.</param>
 internal sealed record LeaseState(long Id, TimeSpan Asked, Instant SentAt, TimeSpan GuaranteedFor, ulong Term, ulong Cluster)
 {
+    /// <summary>The <see cref="TermGuard.Epoch"/> when that request was sent.</summary>
+    public long Epoch { get; init; }
+
     public bool HasExpired => GuaranteedFor <= TimeSpan.Zero;
 }
 
@@ -39,6 +42,12 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         if (lease is null || lease.Asked != connection.Timing.Ttl)
         {
             return await GrantAsync(lease, attempt, stop);
+        }
+
+        if (lease.Epoch != connection.Guard.Epoch)
+        {
+            // A restored etcd may not know the lease, however young it is.
+            notOlderThan = TimeSpan.Zero;
         }
 
         // In an older raft term, a member that was already cut off may have renewed the lease.
@@ -79,6 +88,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
     {
         var asked = connection.Timing.Ttl;
         var sentAt = connection.Now;
+        var epoch = connection.Guard.Epoch;
         var request = new LeaseGrantRequest { TTL = (long)Math.Ceiling(asked.TotalSeconds) };
         var reply = await connection.CallAsync(EtcdPath.Lease, EtcdMethods.LeaseGrant, request, attempt, stop);
         if (reply.Message is not { } granted)
@@ -97,7 +107,10 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         DcsLog.LeaseGranted(log, granted.ID, answered.TotalSeconds);
         var lease = new LeaseState(
-            granted.ID, asked, sentAt, Smaller(asked, answered), granted.Header.RaftTerm, granted.Header.ClusterId);
+            granted.ID, asked, sentAt, Smaller(asked, answered), granted.Header.RaftTerm, granted.Header.ClusterId)
+        {
+            Epoch = epoch,
+        };
         var found = Interlocked.CompareExchange(ref _current, lease, before);
         if (ReferenceEquals(found, before))
         {
@@ -116,6 +129,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
     private async Task<GrpcReply<LeaseState>> KeepAliveAsync(LeaseState lease, EtcdAttempt attempt, CancellationToken stop)
     {
         var sentAt = connection.Now;
+        var epoch = connection.Guard.Epoch;
         var request = new LeaseKeepAliveRequest { ID = lease.Id };
         var reply = await connection.CallAsync(EtcdPath.Lease, EtcdMethods.LeaseKeepAlive, request, attempt, stop);
         if (reply.Message is not { } answer)
@@ -131,11 +145,10 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
             return GrpcReply<LeaseState>.Failed(GrpcStatus.Unconfirmed($"the answer is about lease {answer.ID:x}, not {lease.Id:x}"));
         }
 
-        if (answer.Header.ClusterId != lease.Cluster && connection.Now - lease.SentAt < lease.GuaranteedFor)
+        if (answer.Header.ClusterId != lease.Cluster)
         {
-            // Another cluster does not know this lease. When its guaranteed time is over, this does not matter any more.
-            return GrpcReply<LeaseState>.Failed(GrpcStatus.Unconfirmed(
-                $"cluster {answer.Header.ClusterId:x} answers, the lease is of cluster {lease.Cluster:x}"));
+            // The lease belongs to the old cluster, even if the new one has a copy of it from a snapshot.
+            return GrpcReply<LeaseState>.Of(lease with { GuaranteedFor = TimeSpan.Zero });
         }
 
         var prolonged = lease with
@@ -143,7 +156,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
             SentAt = sentAt,
             GuaranteedFor = Smaller(lease.Asked, TimeSpan.FromSeconds(Math.Max(0, answer.TTL))),
             Term = answer.Header.RaftTerm,
-            Cluster = answer.Header.ClusterId,
+            Epoch = epoch,
         };
         if (!prolonged.HasExpired)
         {

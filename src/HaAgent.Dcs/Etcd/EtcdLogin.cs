@@ -45,6 +45,9 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
     /// <summary>A call was answered, so etcd accepts our user.</summary>
     public void NoteAnswer() => _refused = null;
 
+    /// <summary>The next call is made without a token, and logs in if etcd requires it.</summary>
+    public void ForgetToken() => _token = null;
+
     /// <summary>User and password of a reloaded configuration. They are used as soon as etcd accepts them. Until then the old ones are.</summary>
     /// <remarks>
     /// So the password may be changed first in the file or first in etcd, and a mistyped one does not cost the lease. Nor does a new user who
@@ -103,6 +106,12 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
 
         var reply = await etcd.Authenticate(new() { Name = user.Name, Password = user.Password });
         _token = reply.Message?.Token ?? _token;
+        if (reply.Status is { Origin: GrpcOrigin.Server, Code: StatusCode.FailedPrecondition })
+        {
+            // Authentication is not enabled, as in a wiped etcd. Such an etcd may reject any request that has a token.
+            ForgetToken();
+        }
+
         NoteRefusal(reply.Status);
         return reply.Status;
     }

@@ -9,6 +9,9 @@ namespace HaAgent.Dcs.Etcd;
 /// <summary>All keys of the cluster as one linearizable read showed them.</summary>
 internal sealed record KeysRead(ImmutableArray<StoredKey> Keys, ResponseHeader Header)
 {
+    /// <summary>The <see cref="TermGuard.Epoch"/> that the answer belongs to.</summary>
+    public long Epoch { get; init; }
+
     public StoredKey? Find(string name) => Keys.FirstOrDefault(key => key.Name == name);
 }
 
@@ -59,23 +62,25 @@ internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, Dcs
     public async Task<GrpcReply<KeysRead>> ReadAsync(EtcdPath path, EtcdAttempt attempt, CancellationToken stop)
     {
         var sentAt = connection.Now;
-        var known = cache.Revision;
+        var cached = cache.Snapshot();
         var reply = await connection.CallAsync(path, EtcdMethods.Range, EtcdTransactions.ReadPrefix(keys.Prefix), attempt, stop);
         if (reply.Message is not { } range)
         {
             return GrpcReply<KeysRead>.Failed(reply.Status);
         }
 
-        if (range.Header.Revision < known)
+        ImmutableArray<StoredKey> stored = [.. range.Kvs.Select(key => EtcdTransactions.Stored(key, keys.Prefix))];
+        var read = new KeysRead(stored, range.Header);
+        if (cached.IsNewerThan(read))
         {
             // The read is linearizable, and older than what was known when it was sent. So this is another store with the same name and as many
             // elections. It was started without its data, or from a backup. Nothing that we know about it is valid.
-            connection.Guard.BeginAnew();
+            connection.Guard.EndEpoch(cached.Epoch, range.Header);
         }
 
-        ImmutableArray<StoredKey> stored = [.. range.Kvs.Select(key => EtcdTransactions.Stored(key, keys.Prefix))];
+        var epoch = connection.Guard.Epoch;
         var answeredAt = connection.Now;
-        var foundNews = cache.Rebuild(stored, range.Header.Revision, connection.Guard.Epoch);
+        var foundNews = cache.Rebuild(stored, range.Header.Revision, epoch, range.Header.ClusterId);
         lock (_gate)
         {
             // The watch and a renewal read at the same time, so the answers may come in another order than the requests.
@@ -85,6 +90,6 @@ internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, Dcs
 
         Confirmed?.Invoke();
         _news.Beat();
-        return GrpcReply<KeysRead>.Of(new(stored, range.Header));
+        return GrpcReply<KeysRead>.Of(read with { Epoch = epoch });
     }
 }

@@ -54,8 +54,8 @@ internal static class EtcdTransactions
         When([], [Put(path, value, lease), ReadOp(path)], []);
 
     /// <summary>Writes if the key has this version; 0: if it is absent.</summary>
-    public static TxnRequest SetAt(string path, string value, long modRevision) =>
-        When([HasVersion(path, modRevision)], [Put(path, value, lease: 0), ReadOp(path)], [ReadOp(path)]);
+    public static TxnRequest SetAt(string path, string value, long modRevision, long lease = 0) =>
+        When([HasVersion(path, modRevision)], [Put(path, value, lease), ReadOp(path)], [ReadOp(path)]);
 
     /// <summary>
     /// Writes or deletes a key that has this version, while the leader key is the one of this <paramref name="term"/>. The request may arrive long

@@ -29,6 +29,9 @@ internal sealed class EtcdWatchSession(
     TimeProvider clock,
     ILogger log)
 {
+    private static readonly GrpcStatus Replaced =
+        GrpcStatus.Unconfirmed("another cluster answers, or this one was restored");
+
     private long _deliveredAt;
     private long _checkedAt;
     private volatile string _phase = "reading the keys";
@@ -45,7 +48,7 @@ internal sealed class EtcdWatchSession(
     {
         var attempt = new EtcdAttempt(endpoint, connection.Now + connection.TryTime);
         var reply = await ReadAsync(attempt, ending.Token);
-        if (reply.Message is not { Header.Revision: var revision })
+        if (reply.Message is not { Header.Revision: var revision, Epoch: var epoch })
         {
             return reply.Status;
         }
@@ -53,7 +56,6 @@ internal sealed class EtcdWatchSession(
         // The watch does not have to deliver what is already known.
         NoteDelivery();
         _phase = "opening the watch";
-        var epoch = connection.Guard.Epoch;
         var opened = await connection.WatchAsync(EtcdTransactions.Watch(keys.Prefix, revision + 1), attempt, ending.Token);
         if (opened.Message is not { } stream)
         {
@@ -63,7 +65,7 @@ internal sealed class EtcdWatchSession(
         using (stream)
         {
             DcsLog.WatchStarted(log, keys.Prefix, endpoint.ToString(), revision);
-            var reading = ReadEventsAsync(stream, ending.Token);
+            var reading = ReadEventsAsync(stream, epoch, revision, ending.Token);
             var checking = CheckAsync(epoch, ending.Token);
             _phase = "watching";
             var ended = await Task.WhenAny(reading, checking);
@@ -81,7 +83,8 @@ internal sealed class EtcdWatchSession(
         }
     }
 
-    private async Task<GrpcStatus> ReadEventsAsync(IWatchStream stream, CancellationToken ending)
+    private async Task<GrpcStatus> ReadEventsAsync(
+        IWatchStream stream, long epoch, long readRevision, CancellationToken ending)
     {
         var events = new List<(string Name, long Revision, StoredKey? Key)>();
         while (true)
@@ -92,9 +95,16 @@ internal sealed class EtcdWatchSession(
                 return reply.Status;
             }
 
-            if (connection.Guard.Judge(response.Header) is { } fault)
+            if (connection.Guard.Judge(response.Header, new(epoch, Term: 0), isLinearizableRead: false) is { } fault)
             {
-                return GrpcStatus.StaleMember(fault);
+                return fault;
+            }
+
+            // etcd accepts a watch from a revision that it has not reached, and delivers nothing until then.
+            var isBehindRead = response.Header is { Revision: > 0 } header && header.Revision < readRevision;
+            if (isBehindRead || connection.Guard.Epoch != epoch)
+            {
+                return Replaced;
             }
 
             if (response.Canceled)
@@ -133,6 +143,11 @@ internal sealed class EtcdWatchSession(
             Interlocked.Exchange(ref _checkedAt, connection.Now.Ticks);
             await members.RefreshIfDueAsync(NextAttempt(), ending);
             var changed = picture.Next;
+            if (connection.Guard.Epoch != epoch)
+            {
+                return Replaced;
+            }
+
             owedSince = IsOwed(owedSince) ? owedSince : IsOwed(picture.NewsAt) ? picture.NewsAt : null;
             var dueAt = (owedSince + connection.TryTime) ?? Instant.Never;
             await changed.WaitAsync(Instant.Min(dueAt, ReadAt).WaitFrom(connection.Now), clock, ending)
@@ -146,11 +161,6 @@ internal sealed class EtcdWatchSession(
             if (ReadAt <= connection.Now && await ReadAsync(NextAttempt(), ending) is { IsOk: false, Status: var status })
             {
                 return status;
-            }
-
-            if (connection.Guard.Epoch != epoch)
-            {
-                return GrpcStatus.Unconfirmed("another cluster answers, or this one was restored");
             }
         }
     }

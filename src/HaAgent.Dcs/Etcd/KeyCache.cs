@@ -12,6 +12,8 @@ namespace HaAgent.Dcs.Etcd;
 /// </remarks>
 internal sealed class KeyCache(NodeName self)
 {
+    private const long NoEpoch = -1;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<string, StoredKey> _keys = new(StringComparer.Ordinal);
 
@@ -24,7 +26,8 @@ internal sealed class KeyCache(NodeName self)
     /// <summary>Every lease on which this member's key was seen, whichever process wrote it.</summary>
     private readonly HashSet<long> _memberLeases = [];
 
-    private long _epoch = -1;
+    private long _epoch = NoEpoch;
+    private ulong _clusterId;
 
     /// <summary>All changes up to this revision are in the cache.</summary>
     private long _revision;
@@ -34,26 +37,22 @@ internal sealed class KeyCache(NodeName self)
     /// <summary>Raised after a change by somebody else, and after a change that matters whoever made it.</summary>
     public event Action<DcsChange>? Changed;
 
-    /// <summary>The newest revision in the cache.</summary>
-    public long Revision
-    {
-        get
-        {
-            lock (_lock)
-            {
-                return _ahead.Values.Append(_revision).Max();
-            }
-        }
-    }
-
     public ClusterState State
     {
         get
         {
             lock (_lock)
             {
-                return _state ??= _lastParsed = ClusterStateParser.Parse(_keys.Values, _lastParsed);
+                return _state ??= _lastParsed = ClusterStateParser.Parse(_keys.Values, _lastParsed, _clusterId, _epoch);
             }
+        }
+    }
+
+    public CachedKeys Snapshot()
+    {
+        lock (_lock)
+        {
+            return new(_epoch, _ahead.Values.Append(_revision).Max(), [.. _keys.Values]);
         }
     }
 
@@ -79,25 +78,25 @@ internal sealed class KeyCache(NodeName self)
     /// If it is another one than before, the old content is from another cluster, or from a past that etcd does not know any more.
     /// </param>
     /// <returns>True when it brought something that was not known before.</returns>
-    public bool Rebuild(IEnumerable<StoredKey> keys, long revision, long epoch)
+    public bool Rebuild(IEnumerable<StoredKey> keys, long revision, long epoch, ulong clusterId = 0)
     {
         var change = DcsChange.None;
         var foundNews = false;
         lock (_lock)
         {
-            if (epoch != _epoch)
+            if (epoch > _epoch)
             {
+                change = _epoch == NoEpoch ? DcsChange.None : DcsChange.Other;
                 _ahead.Clear();
-                _revision = 0;
+                (_epoch, _clusterId, _revision, _state) = (epoch, clusterId, 0, null);
             }
 
-            if (revision < _revision)
+            if (epoch < _epoch || revision < _revision)
             {
-                // The watch has already delivered something newer.
+                // The watch or another read has already delivered something newer.
                 return false;
             }
 
-            _epoch = epoch;
             var read = keys.ToDictionary(key => key.Name, StringComparer.Ordinal);
             foreach (var name in _keys.Keys.Union(read.Keys).ToArray())
             {
@@ -206,6 +205,11 @@ internal sealed class KeyCache(NodeName self)
     private bool Wakes(string name, StoredKey? before, StoredKey? now)
     {
         var isOwn = _own.TryGetValue(name, out var written) && written == now?.Value;
+        if (DcsKeys.CountsForMark(name) && !isOwn)
+        {
+            return true;
+        }
+
         return name switch
         {
             // The same name on another lease, or in a key that was created again, must count as another leader.

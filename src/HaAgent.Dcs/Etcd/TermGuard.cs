@@ -1,47 +1,59 @@
 using Etcdserverpb;
-using HaAgent.Core.Model;
+using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Notices a member that lags behind: its raft term is lower than one that the same cluster has shown before.</summary>
+/// <summary>What the client knew about the etcd cluster at one moment.</summary>
+/// <param name="Term">The highest Raft term seen in this epoch.</param>
+internal readonly record struct KnownTerm(long Epoch, ulong Term);
+
+/// <summary>Tells a lagging etcd member from a cluster that was replaced. Both answer with a lower Raft term.</summary>
 /// <remarks>
-/// Terms only grow, so a lower one comes from a member that was cut off before the last election. There is one exception: a cluster that was
-/// restored from a backup with its old identity begins its terms again. It is believed when no member has shown the higher term for longer than
-/// any of our leases could have lasted.
+/// A linearizable read needs a quorum, so its term is at least any term that was known when it was sent. If it is
+/// lower, the cluster was restored or wiped. Any other answer with a lower term may come from a member that was cut off
+/// before the last election, and is rejected. The core acts on a new epoch, so only proof may start one.
 /// </remarks>
-internal sealed class TermGuard(TimeProvider clock, Func<TimeSpan> forgetAfter)
+internal sealed class TermGuard
 {
     private readonly Lock _lock = new();
     private ulong _cluster;
-    private ulong _term;
-    private Instant _lastCurrent;
+    private KnownTerm _known;
 
-    /// <summary>Grows when our knowledge of the cluster is not valid any more, because another cluster answers, or a restored one.</summary>
-    public long Epoch { get; private set; }
-
-    /// <summary>The cluster has shown that it has lost its data.</summary>
-    public void BeginAnew()
-    {
-        lock (_lock)
-        {
-            Epoch++;
-        }
-    }
-
-    /// <summary>The highest term seen.</summary>
-    public ulong Term
+    /// <summary>Take this before a request is sent, and pass it to <see cref="Judge"/> with the answer.</summary>
+    public KnownTerm Known
     {
         get
         {
             lock (_lock)
             {
-                return _term;
+                return _known;
             }
         }
     }
 
-    /// <summary>Null when the answer is current; else what is wrong with it.</summary>
-    public string? Judge(ResponseHeader? header)
+    /// <summary>Grows when another cluster answers, or a restored one. The first contact does not change it.</summary>
+    public long Epoch => Known.Epoch;
+
+    /// <summary>The highest term seen in this epoch.</summary>
+    public ulong Term => Known.Term;
+
+    /// <summary>Starts a new epoch because the cluster lost data, unless <paramref name="epoch"/> has ended.</summary>
+    public void EndEpoch(long epoch, ResponseHeader proof)
+    {
+        lock (_lock)
+        {
+            if (_known.Epoch == epoch)
+            {
+                _known = new(epoch + 1, proof.RaftTerm);
+            }
+        }
+    }
+
+    /// <summary>Checks the header of an answer, and learns the cluster ID and the term from it.</summary>
+    /// <param name="sent"><see cref="Known"/> from before the request was sent.</param>
+    /// <param name="isLinearizableRead">A quorum confirmed the answer after the request was sent.</param>
+    /// <returns>Null if the answer is current; otherwise why it must not be used.</returns>
+    public GrpcStatus? Judge(ResponseHeader? header, KnownTerm sent, bool isLinearizableRead)
     {
         if (header is null || header.ClusterId == 0 || header.RaftTerm == 0)
         {
@@ -50,21 +62,22 @@ internal sealed class TermGuard(TimeProvider clock, Func<TimeSpan> forgetAfter)
 
         lock (_lock)
         {
-            var now = Instant.Now(clock);
-            var sameCluster = header.ClusterId == _cluster;
-            if (sameCluster && header.RaftTerm < _term && now - _lastCurrent <= forgetAfter())
+            if (sent.Epoch != _known.Epoch)
             {
-                return $"member {header.MemberId:x} is behind: raft term {header.RaftTerm}, seen before: {_term}";
+                // The answer may be from the old cluster, whose term and revisions would look newer.
+                return GrpcStatus.Unconfirmed("etcd was replaced or restored while the request was in flight");
             }
 
-            if (!sameCluster || header.RaftTerm < _term)
+            var isOtherCluster = _cluster != 0 && header.ClusterId != _cluster;
+            var isReplaced = isOtherCluster || (isLinearizableRead && header.RaftTerm < sent.Term);
+            if (!isReplaced && header.RaftTerm < _known.Term)
             {
-                Epoch++;
+                return GrpcStatus.StaleMember(
+                    $"member {header.MemberId:x} is behind: raft term {header.RaftTerm}, seen before: {_known.Term}");
             }
 
             _cluster = header.ClusterId;
-            _term = header.RaftTerm;
-            _lastCurrent = now;
+            _known = new(isReplaced ? _known.Epoch + 1 : _known.Epoch, header.RaftTerm);
             return null;
         }
     }

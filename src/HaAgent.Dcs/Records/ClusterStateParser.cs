@@ -13,7 +13,8 @@ public static class ClusterStateParser
         Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
 
     /// <param name="earlier">Members whose keys are the same as there are not read again; null: all are read.</param>
-    internal static ClusterState Parse(IEnumerable<StoredKey> keys, ClusterState? earlier = null)
+    internal static ClusterState Parse(
+        IEnumerable<StoredKey> keys, ClusterState? earlier = null, ulong clusterId = 0, long epoch = 0)
     {
         var byName = keys.ToDictionary(key => key.Name, StringComparer.Ordinal);
         StoredKey? Find(string name) => byName.GetValueOrDefault(name);
@@ -33,8 +34,13 @@ public static class ClusterStateParser
             Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe) : null,
             FailsafeVersion = new(Find(DcsKeys.Failsafe)?.ModRevision ?? 0),
             Timelines = Find(DcsKeys.Timelines) is { } timelines ? TimelineNumbersRecord.Read(timelines) : TimelineNumbers.None,
+            Mark = new(clusterId, MarkRevision(byName.Values)),
+            Epoch = epoch,
         };
     }
+
+    private static long MarkRevision(IEnumerable<StoredKey> keys) =>
+        keys.Where(key => DcsKeys.CountsForMark(key.Name)).Select(key => key.ModRevision).DefaultIfEmpty().Max();
 
     private static ConfigDocument? ReadConfig(StoredKey key) =>
         TolerantJson.Parse(key.Value, JsonValueKind.Object) is null ? null : new(key.Value, new(key.ModRevision));

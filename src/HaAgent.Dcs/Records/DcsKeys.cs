@@ -70,6 +70,10 @@ public sealed class DcsKeys
         return true;
     }
 
+    /// <summary>Whether the version of the key is part of <see cref="DcsMark.Revision"/>.</summary>
+    internal static bool CountsForMark(string name) =>
+        name is Initialize or Config or Status or Sync or History or Timelines;
+
     /// <summary>What a change of a key means to those who wait.</summary>
     internal static DcsChange ChangeOf(string name) => name switch
     {

@@ -50,6 +50,9 @@ internal static class MemberRecord
         PendingRestart = record.Bool("pending_restart") ?? false,
         UsableLogicalSlots = Own(record) is { } about ? UsableLogicalSlots(about) : null,
         CanKeepShortTimes = Own(record) is { } own && CanKeepShortTimes(own),
+        ReportsDcsRollback = Own(record)?.Bool("dcs_rollback") ?? false,
+        ClusterTimeline = TolerantJson.Timeline(Own(record)?.Field("cluster_timeline")),
+        IsDataUnverified = Own(record)?.Bool("data_unverified") ?? false,
         ShortTtl = TolerantJson.Integer(Own(record)?.Field("ttl")) is { } seconds and > 0 and < int.MaxValue
             ? TimeSpan.FromSeconds(seconds)
             : null,

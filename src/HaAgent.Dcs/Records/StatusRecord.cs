@@ -23,7 +23,32 @@ internal static class StatusRecord
             return ClusterStatus.Empty with { Optime = new((ulong)bare), Raw = raw };
         }
 
-        return new(record.Lsn("optime"), SlotPositionsRecord.Read(record), RetainSlots(record)) { Raw = raw };
+        var own = record.Structure("haagent", JsonValueKind.Object);
+        return new(record.Lsn("optime"), SlotPositionsRecord.Read(record), RetainSlots(record))
+        {
+            Timeline = TolerantJson.Timeline(own?.Field("timeline")),
+            Flushed = Flushed(own),
+            Raw = raw,
+        };
+    }
+
+    private static ImmutableDictionary<string, Lsn> Flushed(JsonElement? own)
+    {
+        var flushed = ImmutableDictionary<string, Lsn>.Empty;
+        if (own?.Structure("flushed", JsonValueKind.Object) is not { } members)
+        {
+            return flushed;
+        }
+
+        foreach (var member in members.EnumerateObject())
+        {
+            if (TolerantJson.Lsn(member.Value) is { IsKnown: true } lsn)
+            {
+                flushed = flushed.SetItem(member.Name, lsn);
+            }
+        }
+
+        return flushed;
     }
 
     private static ImmutableArray<string> RetainSlots(JsonElement record) =>

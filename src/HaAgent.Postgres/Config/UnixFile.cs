@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 using HaAgent.Core.Server;
 
@@ -65,6 +66,27 @@ internal static unsafe partial class UnixFile
         const uint InodeNumber = 0x100;
         var buffer = stackalloc byte[256];
         return StatX(CurrentDirectory, path, 0, InodeNumber, buffer) == 0 ? new(*(ulong*)(buffer + 136), *(ulong*)(buffer + 32)) : default;
+    }
+
+    /// <summary>
+    /// Identifies a file across reboots and remounts: by its birth time in nanoseconds, or by its inode number where
+    /// the file system has no birth times. Empty if the file cannot be examined.
+    /// </summary>
+    public static string PersistentId(string path)
+    {
+        // stx_mask at 0, stx_ino at 32, stx_btime at 80 (seconds) and 88 (nanoseconds).
+        const uint InodeNumber = 0x100;
+        const uint BirthTime = 0x800;
+        var buffer = stackalloc byte[256];
+        if (StatX(CurrentDirectory, path, 0, InodeNumber | BirthTime, buffer) != 0)
+        {
+            return "";
+        }
+
+        var (seconds, nanoseconds) = (*(long*)(buffer + 80), *(uint*)(buffer + 88));
+        return (*(uint*)buffer & BirthTime) != 0 && seconds != 0
+            ? string.Create(CultureInfo.InvariantCulture, $"btime:{seconds}.{nanoseconds:D9}")
+            : string.Create(CultureInfo.InvariantCulture, $"inode:{*(ulong*)(buffer + 32)}");
     }
 
     /// <summary>The effective user.</summary>

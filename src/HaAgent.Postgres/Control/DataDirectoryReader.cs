@@ -55,6 +55,7 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
                 UnixFile.Identity(path))
             {
                 Damaged = rewinding.Exists,
+                CopyId = UnixFile.PersistentId(Path.Combine(path, PgControlFile.RelativePath)),
             };
         }
         catch (ControlFileException e)

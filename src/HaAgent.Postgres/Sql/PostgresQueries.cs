@@ -32,8 +32,9 @@ internal static class PostgresQueries
                CASE WHEN current_setting('synchronous_standby_names') <> ''
                     THEN (SELECT wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay') FROM pg_stat_activity WHERE backend_type = 'checkpointer') END,
                (SELECT json_agg(json_build_array(pid, usename, application_name, host(client_addr), state, sync_state, sync_priority,
-                       flush_lsn::text, write_lsn::text, replay_lsn::text))::text
-                  FROM pg_stat_replication),
+                       flush_lsn::text, write_lsn::text, replay_lsn::text,
+                       (SELECT min(slot_name::text) FROM pg_replication_slots WHERE active_pid = w.pid)))::text
+                  FROM pg_stat_replication w),
                (SELECT json_agg(json_build_array(slot_name, slot_type, active, restart_lsn::text, confirmed_flush_lsn::text,
                        xmin IS NOT NULL, database, plugin, wal_status, catalog_xmin::text, to_json(s)->'failover',
                        r.in_recovery AND to_json(s)->>'synced' = 'false' AND current_setting('sync_replication_slots', true) = 'on'))::text

@@ -62,6 +62,7 @@ internal static class ProbeRow
         {
             Written = Position(entry[8]),
             Replayed = Position(entry[9]),
+            Slot = Text(entry[10]),
         });
 
     private static ImmutableArray<SlotReading> Slots(DbDataReader row, int column) =>

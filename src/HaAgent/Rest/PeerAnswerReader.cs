@@ -44,7 +44,21 @@ internal static class PeerAnswerReader
             ReplayPaused = position.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
             HasMoreToReplay = Location(position, "received_location") > Location(position, "replayed_location"),
             ReplaysOwnWal = position.TryGetProperty(StatusDocument.ReplaysOwnWal, out var more) && more.ValueKind == JsonValueKind.True,
+            IsStreaming = Text(root, "replication_state") == "streaming",
+            ClusterTimeline = ClusterTimeline(root),
         };
+    }
+
+    private static Timeline? ClusterTimeline(JsonElement root)
+    {
+        if (!root.TryGetProperty("haagent", out var own) || own.ValueKind != JsonValueKind.Object)
+        {
+            return null;
+        }
+
+        return own.TryGetProperty(StatusDocument.ClusterTimeline, out var field) && field.TryAsUInt32() is { } number
+            ? new Timeline(number)
+            : null;
     }
 
     private static JsonElement? Position(JsonElement root) =>

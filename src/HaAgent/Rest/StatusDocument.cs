@@ -22,6 +22,9 @@ internal static class StatusDocument
     /// <summary>Beside the positions of a standby that has started and is still on its way through its own WAL. Only this product tells and reads it.</summary>
     public const string ReplaysOwnWal = "replays_own_wal";
 
+    /// <summary>In <c>haagent</c>: the timeline of the last leader that the node knows of; 0 if unknown.</summary>
+    public const string ClusterTimeline = "cluster_timeline";
+
     /// <param name="queued">Log records waiting to be written.</param>
     /// <param name="lost">Log records that were not written since the agent started.</param>
     public static byte[] Render(NodeFacts facts, int queued, long lost)
@@ -82,6 +85,7 @@ internal static class StatusDocument
             ["rule"] = status.RuleId,
             ["reason"] = status.ReasonText,
             ["process"] = ProcessId,
+            [ClusterTimeline] = status.ClusterTimeline.Value,
         };
         if (status.MayNotLead is { } why)
         {
@@ -129,7 +133,12 @@ internal static class StatusDocument
             ["dcs_last_seen"] = 0,
         };
         AddNames(document, scope, name);
-        document["haagent"] = new JsonObject { ["version"] = ProductVersion.Own, ["process"] = ProcessId };
+        document["haagent"] = new JsonObject
+        {
+            ["version"] = ProductVersion.Own,
+            ["process"] = ProcessId,
+            [ClusterTimeline] = 0,
+        };
         return JsonText.SpacedBytes(document);
     }
 

@@ -90,7 +90,7 @@ public class A_pre_promote_script
         CalledOff(Asking().Tags(t => t with { NoFailover = true }));
         CalledOff(Asking().Requested("", "c"));
         CalledOff(Asking().Requested("b", ""));
-        CalledOff(Asking().Paused()); // and "a" is primary: somebody has started it by hand
+        CalledOff(Asking().Paused().OldPrimaryRuns()); // and "a" is primary: somebody has started it by hand
         CalledOff(Given.Stopped().LeadBy("b").WithLease(TimeSpan.Zero).Job(Asked));
 
         static void CalledOff(Given given) => given.MustDecide<Decision.CancelJob>(ReasonId.PrePromoteCalledOff);
@@ -118,7 +118,8 @@ public class A_pre_promote_script
         var agreed = Winner().WithReservedTimeline().OldPrimaryGone().Paused().State(s => s.With(new() { Promotion = PromotionStep.Agreed }));
         Assert.IsType<JobSpec.Promote>(agreed.MustDecide<Decision.StartJob>(ReasonId.PromoteWonTheLease).Job);
 
-        Winner().Paused().State(s => s.With(new() { Promotion = PromotionStep.Agreed })) // S1: "a" was started by hand meanwhile
+        Winner().Paused().OldPrimaryRuns() // S1: "a" was started by hand meanwhile
+            .State(s => s.With(new() { Promotion = PromotionStep.Agreed }))
             .MustDecide<Decision.ReleaseLease>(ReasonId.PauseReleaseNotPrimary);
 
         // Once it was primary that is over: a standby that an operator makes of it is not promoted against his will.

@@ -9,7 +9,7 @@ namespace HaAgent.Core.Tests.Decisions;
 public class A_stopped_node
 {
     private static readonly DataDirectory.Initialized Crashed =
-        new(Given.SystemId, ControlState.InProduction, new(new(1), Given.Here), HasStandbySignal: false, HasBackupLabel: false, Unfinished: false);
+        Given.Stopped().Build().Directory()! with { State = ControlState.InProduction, HasStandbySignal = false };
 
     [Fact]
     public void Starts_as_a_replica_of_the_leader() =>
@@ -33,7 +33,7 @@ public class A_stopped_node
     [Fact]
     public void That_crashed_as_leader_is_primary_again_before_its_fence_or_not_at_all() // S2
     {
-        var given = Given.Stopped("a").Directory(Crashed).WithLease(TimeSpan.Zero);
+        var given = Given.Stopped("a").Directory(Crashed).WithLease(TimeSpan.Zero).Polled();
         Assert.Equal(given.Build().Authority.FenceAt, given.MustStart<JobSpec.StartPrimary>(ReasonId.CrashRestart).NotAfter);
     }
 

@@ -52,6 +52,31 @@ public class Laws
     }
 
     [Fact]
+    public void Only_a_manual_failover_makes_data_writable_that_went_back() =>
+        ForMany((seed, view) =>
+        {
+            var behind = view with { State = view.State.With(new() { BehindAt = new(new(1), Given.Here) }) };
+            if (Decider.Decide(behind).Decision
+                is Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary } start)
+            {
+                var isForced = Eligibility.IsForced(view) || view.State.Leadership.Origin == LockOrigin.ManualFailover;
+                Assert.True(isForced && start.Job is JobSpec.Promote, $"seed {seed}: {start}");
+            }
+        });
+
+    [Fact]
+    public void Newer_history_is_rewound_or_removed_only_on_request() =>
+        ForMany((seed, view) =>
+        {
+            var newer = view with { State = view.State.With(new() { Record = new() { HasNewerHistory = true } }) };
+            var job = (Decider.Decide(newer).Decision as Decision.StartJob)?.Job;
+            Assert.False(
+                job is JobSpec.Rewind
+                    or JobSpec.Discard { Reason: DiscardReason.DivergedTimelines or DiscardReason.RewindFailed },
+                $"seed {seed}: {job}");
+        });
+
+    [Fact]
     public void Outside_pause_a_writable_server_whose_authority_has_run_out_is_always_fenced() => // S2
         ForMany((seed, view) =>
         {
@@ -126,6 +151,7 @@ public class Laws
         {
             var bare = view with { Settings = view.Settings with { Pause = false }, State = view.State.With(new() { Fencing = false, Operation = null }) };
             if (bare.Postgres is { IsRunning: true, InRecovery: false } && bare.State.Leadership.Authority is not NodeAuthority.Bootstrap
+                && bare.State.Leadership.ReclaimUntil is null // a rollback of the DCS brings back old leader keys
                 && bare.Cluster is { Leader: { } leader } && leader.Name != bare.Self)
             {
                 Assert.True(Decider.Decide(bare).Decision is Decision.Fence, $"seed {seed}");

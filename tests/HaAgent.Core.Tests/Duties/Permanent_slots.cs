@@ -122,9 +122,10 @@ public class Permanent_slots
     {
         SlotReading[] present = [Logical("cdc"), Physical("backup"), Logical("foreign"), Physical("b"), Logical("native") with { IsFailover = true }];
         NodeView view = Wanted(Given.Primary()).Slots(present);
-        Assert.Equal(StatusRecordWriter.Write(Given.Here, [new("cdc", Old), new("backup", Old), new("b", Old), new("a", Given.Here)], []), Status(view));
+        KeyValuePair<string, Lsn>[] slots = [new("cdc", Old), new("backup", Old), new("b", Old), new("a", Given.Here)];
+        Assert.Equal(StatusRecordWriter.Write(Given.Here, slots, [], new(1)), Status(view));
         Assert.Equal(
-            StatusRecordWriter.Write(Given.Here, [new("cdc", Old), new("backup", Old)], []),
+            StatusRecordWriter.Write(Given.Here, [new("cdc", Old), new("backup", Old)], [], new(1)),
             Status(Wanted(Given.Primary()).Settings(s => s with { MemberSlotsTtl = TimeSpan.Zero }).Slots(present)));
     }
 

@@ -129,7 +129,8 @@ public class Slots_of_members
         var view = Given.Primary().State(s => s.With(new() { RetainedSlots = SlotsDuty.Retained(Given.Primary()) })).Slots(Slot("b"), Slot("c"));
         var written = Assert.IsType<Duty.WriteStatus>(StatusRecordDuty.Due(view));
         Assert.Equal(
-            StatusRecordWriter.Write(Given.Here, [new("b", Old), new("c", Old), new("a", Given.Here)], ["a", "b", "c"]),
+            StatusRecordWriter.Write(
+                Given.Here, [new("b", Old), new("c", Old), new("a", Given.Here)], ["a", "b", "c"], new(1)),
             written.Json);
     }
 

@@ -83,7 +83,7 @@ public class A_stop_for_a_hand_over
     public void That_was_not_clean_ends_with_the_old_primary_starting_again_and_the_key_kept(bool paused)
     {
         var given = Stopped(ForSwitchover).Settings(s => s with { PrimaryStartTimeout = TimeSpan.Zero, Pause = paused })
-            .Says("b", Given.Here.Value);
+            .Polled();
         Assert.IsType<JobSpec.StartPrimary>(given.Decided<Decision.StartJob>().Job);
     }
 
@@ -103,7 +103,10 @@ public class A_stop_for_a_hand_over
     /// <summary>The old primary as the stop left it, with a lease that was confirmed at this moment.</summary>
     private static Given Stopped(JobSpec.StopForHandOver stop) => Given.Stopped("a").WithLease(TimeSpan.Zero)
         .Directory(new DataDirectory.Initialized(
-            Given.SystemId, ControlState.InProduction, new(new(1), Given.Here), false, false, false))
+            Given.SystemId, ControlState.InProduction, new(new(1), Given.Here), false, false, false)
+        {
+            WalEnd = new(new(1), Given.Here),
+        })
         .State(s => After.Job(s.After(new OperationBegan(new Switchover(stop.Candidate, stop.ForShutdown))), HaSettings.Default, stop, NotClean, Given.Now));
 
     private sealed class Running(int? shutsDownAfter)

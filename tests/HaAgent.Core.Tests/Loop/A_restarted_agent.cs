@@ -61,6 +61,7 @@ public class A_restarted_agent
             Peers = new NoPeers(),
             Guard = new GuardOfAPredecessor(predecessor),
             Promises = new PromisesInMemory(),
+            Record = new NodeRecordInMemory(),
             Scripts = new ScriptsThatListen(),
             Settings = new FixedSettings(HaSettings.Default with { RetryTimeout = retryTimeout }),
             Board = new StatusBoard(),

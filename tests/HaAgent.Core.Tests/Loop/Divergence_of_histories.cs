@@ -30,7 +30,7 @@ public class Divergence_of_histories
 
     [Theory]
     [InlineData(0x80, 0x100, false)] // the leader went on right behind the shutdown checkpoint
-    [InlineData(0x80, 0x90, true)]
+    [InlineData(0x80, 0x90, false)] // an older copy of the data directory
     [InlineData(0x100, 0x120, true)]
     public void Of_a_primary_is_judged_by_the_end_of_its_shutdown_checkpoint(ulong checkpoint, ulong end, bool diverged) =>
         Assert.Equal(diverged, Divergence.Judge(Facts(1, checkpoint, inRecovery: false, endOfCheckpoint: end)));

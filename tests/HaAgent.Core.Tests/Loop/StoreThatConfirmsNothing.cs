@@ -38,6 +38,9 @@ internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) => RenewAsync(true, notAfter, stop);
 
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
+        RenewAsync(true, notAfter, stop);
+
     public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => Written();
 
     public Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop) => Written();

@@ -34,6 +34,7 @@ internal sealed class VirtualNode : IDisposable
             Peers = Members,
             Guard = Guard,
             Promises = Promises,
+            Record = new NodeRecordInMemory(),
             Scripts = Scripts,
             Settings = Settings,
             Board = Board,

@@ -92,6 +92,11 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) =>
         AskAsync(Hang, notAfter, LeaseAnswer.Unknown("no answer"));
 
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) => AskAsync(
+        () => (Picture().Leader?.Version ?? DcsVersion.Absent) == over ? Hang() : LeaseAnswer.NotHeld("it changed"),
+        notAfter,
+        LeaseAnswer.Unknown("no answer"));
+
     public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => WriteAsync(() => _key = null, notAfter);
 
     public Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop) => WriteAsync(

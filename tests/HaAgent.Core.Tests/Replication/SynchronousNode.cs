@@ -55,7 +55,7 @@ internal sealed class SynchronousNode
             AskedAt = at,
             SynchronousStandbyNames = names,
             CheckpointerWaits = checkpointerWaits && names.Length > 0,
-            WalSenders = [.. standbys.Select(standby => new WalSender(1, "replicator", standby.Name, null, "streaming", names.Contains(standby.Name, StringComparison.Ordinal) ? "sync" : "async", 0, new(Given.Here.Value - standby.Behind)))],
+            WalSenders = [.. standbys.Select(standby => Sender(standby.Name, standby.Behind, names))],
         };
         _view = _view with { At = at, Postgres = _view.Postgres with { Sql = sql } };
         _view = _view with { State = After.Readings(_view) };
@@ -99,4 +99,11 @@ internal sealed class SynchronousNode
     public Instant Now => _view.At;
 
     public DcsVersion SyncVersion => _view.Cluster!.Sync.Version;
+
+    private static WalSender Sender(string name, ulong behind, string names)
+    {
+        var position = new Lsn(Given.Here.Value - behind);
+        var state = names.Contains(name, StringComparison.Ordinal) ? "sync" : "async";
+        return new(1, "replicator", name, null, "streaming", state, 0, position) { Replayed = position };
+    }
 }

@@ -40,7 +40,7 @@ public class A_restart_request
             .Directory(((DataDirectory.Initialized)Given.Stopped().Build().Postgres.Directory) with { HasStandbySignal = false, State = ControlState.ShutDown });
         Assert.IsType<Decision.AskPeers>(Decider.Decide(given.Copy()).Decision);
         var start = Assert.IsType<JobSpec.StartPrimary>(given.State(s => s.With(new() { Operation = new Restart(1, true, TimeSpan.FromSeconds(17)).Stopped(true) }))
-            .Decided<Decision.StartJob>().Job);
+            .Polled().Decided<Decision.StartJob>().Job);
         Assert.Equal(("restart", TimeSpan.FromSeconds(17)), (start.Label, start.Timeout));
     }
 

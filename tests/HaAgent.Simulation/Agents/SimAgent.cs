@@ -28,6 +28,7 @@ internal sealed record AgentSurroundings
     public required Func<SimProcess, TimeProvider, IPostgresServer> AttachToServer { get; init; }
     public required SimGuard Guard { get; init; }
     public required SimPromises Promises { get; init; }
+    public required SimRecordFile Record { get; init; }
 
     /// <summary>See <see cref="WatchedDcs"/>.</summary>
     public required Action<string, bool, Errand> Refused { get; init; }
@@ -156,7 +157,13 @@ internal sealed class SimAgent
             ? new PeerAnswer.Answered(
                 sql.InRecovery, sql.Position, sql.Timeline, status.Settings.Tags, WatchdogFailed: false,
                 Wire.StateText(status.State), Wire.RoleText(status.Role))
-            { ReplayPaused = sql.ReplayPaused, ReplaysOwnWal = sql.ReplaysOwnWal, HasMoreToReplay = sql.HasMoreToReplay }
+            {
+                ReplayPaused = sql.ReplayPaused,
+                ReplaysOwnWal = sql.ReplaysOwnWal,
+                HasMoreToReplay = sql.HasMoreToReplay,
+                IsStreaming = sql.ReplicationState == "streaming",
+                ClusterTimeline = status.ClusterTimeline,
+            }
             : new PeerAnswer.Unreachable(PeerSilence.NoPosition);
 
     private void OnPublished(NodeStatus status)
@@ -198,6 +205,7 @@ internal sealed class SimAgent
             Peers = new SimPeers(Process, _clock, _around.FindAgent, _around.FindHost),
             Guard = new SimLeaseGuard(_around.Guard, Process),
             Promises = _around.Promises.Of(Process, _clock),
+            Record = _around.Record.Of(Process, _clock),
             Scripts = new SimScripts(_around.Habits, world.Stream($"scripts {Process} {world.Time.Now.Ticks}"), _clock, _around.Told, _around.Agreed),
             Settings = settings,
             Board = Board,

@@ -32,6 +32,9 @@ internal sealed class WatchedDcs(IDcs inner, NodeName self, Action<string, bool,
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
         LeaseAsync(() => inner.RenewAsync(mayCreate, notAfter, stop));
 
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
+        LeaseAsync(() => inner.ReclaimAsync(over, notAfter, stop));
+
     public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) =>
         WriteAsync(DcsKeys.Leader, deletes: true, () => inner.ReleaseAsync(notAfter, stop));
 

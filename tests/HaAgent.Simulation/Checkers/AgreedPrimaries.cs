@@ -25,7 +25,9 @@ internal sealed class AgreedPrimaries(SimCluster cluster, Exceptions exceptions)
     /// <summary>Before each round of writes.</summary>
     public void Look()
     {
-        var isDisturbed = !cluster.IsFailsafe || exceptions.ExcuseTwoWriters || cluster.Nodes.Any(node => !IsWell(node)) || cluster.Leader is { } leader && leader != _leader;
+        var isDisturbed = !cluster.IsFailsafe || exceptions.IsLockUnreliable
+            || cluster.Nodes.Any(node => !IsWell(node))
+            || cluster.Leader is { } leader && leader != _leader;
         _leader = cluster.Leader ?? _leader;
         foreach (var node in cluster.Nodes)
         {

@@ -15,13 +15,6 @@ internal sealed class Convergence(SimCluster cluster)
     {
         if (cluster.LeaderNode is not { } leader)
         {
-            if (cluster.Etcd.Find(SimCluster.Prefix + "initialize") is null && !cluster.IsUntouched
-                && !cluster.Nodes.Any(node => node.Server.Run is { IsInRecovery: false }))
-            {
-                Excuse("the operator is needed: the store forgot the cluster while no primary ran");
-                return null; // who named it before would be a guess: the agents say so and wait
-            }
-
             if (cluster.Plan.CheckTimeline && cluster.Nodes.Any(IsBehind)
                 && cluster.Nodes.All(node => IsBehind(node) || node.Agent is { LastReason: ReasonId.LagTooLarge } || node.Server.Directory.Content is DirectoryContent.Empty or DirectoryContent.Partial))
             {
@@ -49,7 +42,8 @@ internal sealed class Convergence(SimCluster cluster)
                 return null; // maximum_lag_on_failover: haagentctl failover --candidate
             }
 
-            if (cluster.Etcd.WasWiped && cluster.Etcd.Find(SimCluster.Prefix + "initialize")?.Value is { Length: > 0 } named
+            if (cluster.Etcd.WasRolledBack
+                && cluster.Etcd.Find(SimCluster.Prefix + "initialize")?.Value is { Length: > 0 } named
                 && cluster.Nodes.All(node => node.Server.Directory.SystemIdentifier != named))
             {
                 Excuse("the operator is needed: the store names a cluster whose data is nowhere any more");
@@ -94,7 +88,7 @@ internal sealed class Convergence(SimCluster cluster)
                     continue; // haagentctl reinit: no agent makes a new copy of a server unasked whose history is sound
                 }
 
-                if (cluster.Etcd.WasWiped && node.Server.Directory.SystemIdentifier is { Length: > 0 } system
+                if (cluster.Etcd.WasRolledBack && node.Server.Directory.SystemIdentifier is { Length: > 0 } system
                     && system != leader.Server.Directory.SystemIdentifier)
                 {
                     Excuse("the operator is needed: a second cluster was founded when the store had lost its data");

@@ -16,7 +16,7 @@ internal sealed class CountedLeases(SimCluster cluster, Exceptions exceptions)
     /// <param name="leaseEnd">As the agent counts, in ticks of its host's clock.</param>
     public void Armed(SimNode node, long leaseEnd, long lease)
     {
-        if (lease == 0 || exceptions.ExcuseTwoWriters || cluster.Etcd.LeaseLeft(lease) is not { } kept)
+        if (lease == 0 || exceptions.IsLockUnreliable || cluster.Etcd.LeaseLeft(lease) is not { } kept)
         {
             return;
         }

@@ -38,5 +38,5 @@ internal sealed class GuardedWord(SimCluster cluster, Exceptions exceptions)
     }
 
     /// <summary>A pause; or what is known of the key is nothing that an agent could know.</summary>
-    private bool IsTheOperators => exceptions.ExcuseTwoWriters;
+    private bool IsTheOperators => exceptions.IsLockUnreliable;
 }

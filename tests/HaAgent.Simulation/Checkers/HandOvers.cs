@@ -29,7 +29,8 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
     public void Granted(SimNode node, long? optime)
     {
         // Its directory may have gone while its request was on the way.
-        if (node.LastReason == Races.Race && optime is { } last && !exceptions.ExcuseTwoWriters && node.Server.Directory.Branch is not null)
+        if (node.LastReason == Races.Race && optime is { } last && !exceptions.IsLockUnreliable
+            && node.Server.Directory.Branch is not null)
         {
             Checked++;
             var behind = last - (long)node.Server.Directory.Flushed.Value;
@@ -55,7 +56,7 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
         }
 
         // No agent can tell two timelines of one number from each other.
-        if (!node.Server.Contains(before.Last) && !exceptions.ExcuseTwoWriters
+        if (!node.Server.Contains(before.Last) && !exceptions.IsLockUnreliable
             && !Races.HasTwin(before.From.Server.Directory.Branch, node.Server.Directory.Branch?.Parent))
         {
             cluster.Violations.Add("hand-over", $"{node} took over from {before.From} without {before.Last.Lsn}, which {before.Last.Server.Name} had acknowledged");

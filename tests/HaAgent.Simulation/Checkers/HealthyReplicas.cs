@@ -14,7 +14,8 @@ internal sealed class HealthyReplicas(SimCluster cluster, Exceptions exceptions)
     /// <summary>Before each round of writes.</summary>
     public void Look()
     {
-        if (cluster.LeaderNode is not { Server: { IsWritable: true, Directory: { Branch: { } of } there } } leader || exceptions.ExcuseTwoWriters)
+        if (cluster.LeaderNode is not { Server: { IsWritable: true, Directory: { Branch: { } of } there } } leader
+            || exceptions.IsLockUnreliable)
         {
             _wrongSince.Clear();
             return;

@@ -6,6 +6,7 @@ namespace HaAgent.Simulation.Checkers;
 internal sealed class NeedlessStops(SimCluster cluster)
 {
     private readonly Dictionary<SimNode, TimeSpan> _heldUpAt = [];
+    private bool _forbidsStops;
 
     /// <summary>A fault may show its effect so long after its end: a lease, a start, a copy.</summary>
     private TimeSpan Aftermath => TimeSpan.FromSeconds(cluster.Times.Ttl + 45);
@@ -17,6 +18,9 @@ internal sealed class NeedlessStops(SimCluster cluster)
     public TimeSpan LastFaultAt { get; set; }
 
     public long Checked { get; private set; }
+
+    /// <summary>Every stop of a primary is needless from now on, whatever happens.</summary>
+    public void ForbidStops() => _forbidsStops = true;
 
     /// <summary>Before each round of writes.</summary>
     public void Look()
@@ -44,7 +48,7 @@ internal sealed class NeedlessStops(SimCluster cluster)
     public void Stopped(SimNode node, string how)
     {
         Checked++;
-        if (cluster.World.Time.Now > CalmFrom)
+        if (_forbidsStops || cluster.World.Time.Now > CalmFrom)
         {
             cluster.Violations.Add("availability", $"the primary {node} was ended ({how}) although nothing was wrong");
         }

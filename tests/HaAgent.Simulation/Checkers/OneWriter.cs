@@ -7,7 +7,7 @@ namespace HaAgent.Simulation.Checkers;
 /// Looked at whenever a client is about to write, a server becomes writable, or the leader key changes hands. Excused, in
 /// the words of docs/safety.md: a pause, on each node until it has heard of its end, and a whole host that was frozen beyond its deadline, for the 100 ms until the
 /// first step of its guard or agent; agent and guard both dead or stopped, until one of them is back. And what no agent
-/// can know of: an operator's hand on the leader key, a store that was wiped, or one that revoked a lease before its end.
+/// can know of: a lease that was revoked before its end, and the cases of <see cref="BlindSpots"/>.
 /// </remarks>
 internal sealed class OneWriter
 {
@@ -64,7 +64,7 @@ internal sealed class OneWriter
         Checked++;
         foreach (var node in _cluster.Nodes)
         {
-            if (node.Name != holder && node.Server.IsWritable && !_exceptions.ExcuseTwoWriters && !IsExcused(node))
+            if (node.Name != holder && node.Server.IsWritable && !_exceptions.IsLockUnreliable && !IsExcused(node))
             {
                 _cluster.Violations.Add("S2", $"the key was granted to {holder} while {node} could still acknowledge writes");
             }

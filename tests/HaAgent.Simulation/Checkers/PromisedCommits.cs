@@ -36,6 +36,9 @@ internal sealed class PromisedCommits(Violations violations)
     /// <summary>What was promised until now does not bind any more.</summary>
     public void Forget() => _promised.Clear();
 
+    /// <returns>Whether any commit matched.</returns>
+    public bool Forget(Predicate<AcknowledgedCommit> isExcused) => _promised.RemoveAll(isExcused) > 0;
+
     /// <param name="has">Is the commit in the history of the new primary?</param>
     public void BecamePrimary(string server, Func<AcknowledgedCommit, bool> has)
     {

@@ -26,7 +26,9 @@ internal sealed class PromisesKept(SimCluster cluster, Exceptions exceptions)
     /// <summary>An agent has learnt something.</summary>
     public void Happened(SimAgent agent, NodeEvent happened, NodeState after)
     {
-        if (happened is not ConsentHeard { PromisedFor: not null } || after.Leadership.Authority is not NodeAuthority.Consent { Until: var until } || exceptions.ExcuseTwoWriters)
+        if (happened is not ConsentHeard { PromisedFor: not null }
+            || after.Leadership.Authority is not NodeAuthority.Consent { Until: var until }
+            || exceptions.IsLockUnreliable)
         {
             return;
         }

@@ -34,7 +34,8 @@ internal sealed class Promotions(SimCluster cluster, Exceptions exceptions, Prom
         }
     }
 
-    private bool IsHeldBy(SimNode node) => cluster.Leader == node.Name || exceptions.ExcuseTwoWriters || cluster.IsFounding;
+    private bool IsHeldBy(SimNode node) =>
+        cluster.Leader == node.Name || exceptions.IsLockUnreliable || cluster.IsFounding;
 
     private bool IsGuarded(SimNode node)
     {

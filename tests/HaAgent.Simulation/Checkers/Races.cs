@@ -62,7 +62,8 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
     /// <summary>A node that did not hold the key has got it.</summary>
     public void Granted(SimNode winner)
     {
-        if (winner.LastReason != Race || _written is not { } written || _held is not { } held || Position(winner) is not { } won || exceptions.ExcuseTwoWriters)
+        if (winner.LastReason != Race || _written is not { } written || _held is not { } held
+            || Position(winner) is not { } won || exceptions.IsLockUnreliable)
         {
             return;
         }
@@ -85,7 +86,8 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
             return null; // two timelines of one number: no agent can tell them from each other
         }
 
-        if (cluster.Etcd.WasWiped && !written.Branch.Includes(won.Branch, won.End, written.End) && !Tells(won.Branch))
+        if (cluster.Etcd.WasRolledBack && !written.Branch.Includes(won.Branch, won.End, written.End)
+            && !Tells(won.Branch))
         {
             return null; // the store has forgotten where the histories parted
         }
@@ -104,12 +106,13 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
     }
 
     /// <summary>
-    /// Who does not lead, however far it is: a node tagged nofailover, and where each synchronous standby has every commit that a client was told of,
+    /// Who does not lead, however far it is: a node tagged nofailover, one whose data went back,
+    /// and where each synchronous standby has every commit that a client was told of,
     /// one that is none.
     /// </summary>
-    private bool MayLead(SimNode node)
+    public bool MayLead(SimNode node)
     {
-        if (node.Agent is { Board.Latest.Settings.Tags.NoFailover: true })
+        if (node.Agent is { Board.Latest.Settings.Tags.NoFailover: true } || node.Server.Directory.WentBack)
         {
             return false;
         }

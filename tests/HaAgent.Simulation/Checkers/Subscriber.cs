@@ -16,6 +16,7 @@ internal sealed class Subscriber(SimCluster cluster)
     private int _made;
     private string _system = "";
     private SimNode? _publisher;
+    private Branch? _branch;
     private Lsn _position;
 
     public void Look()
@@ -38,6 +39,12 @@ internal sealed class Subscriber(SimCluster cluster)
             cluster.World.Count("subscriber copied its tables");
             _position = slot.Confirmed;
         }
+        else if (slot.Confirmed > _position && !directory.Branch!.Includes(_branch!, _position, directory.Flushed))
+        {
+            // The subscriber has read from a timeline that a failover abandoned. No slot can continue from there.
+            cluster.World.Count("subscriber copied its tables");
+            _position = slot.Confirmed;
+        }
         else if (slot.Confirmed > _position)
         {
             cluster.Violations.Add("slots", $"the logical slot of {leader} is at {slot.Confirmed}, and its subscriber has only what comes before {_position}");
@@ -48,6 +55,7 @@ internal sealed class Subscriber(SimCluster cluster)
         }
 
         (_made, _system, _publisher) = (cluster.Servers.LogicalSlots, directory.SystemIdentifier, leader);
+        _branch = directory.Branch;
         _position = Lsn.Max(_position, directory.Flushed);
         slot.Confirmed = slot.Restart = Lsn.Max(slot.Confirmed, directory.Flushed);
     }

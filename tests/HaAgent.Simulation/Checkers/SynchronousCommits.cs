@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
@@ -15,6 +15,7 @@ internal sealed class SynchronousCommits
 {
     private readonly SimCluster _cluster;
     private readonly Exceptions _exceptions;
+    private readonly ManualFailovers _failovers;
     private readonly PromisedCommits _promised;
     private readonly List<Ack> _acks = [];
     private readonly Dictionary<SimAgent, ImmutableDictionary<NodeName, PeerReading>> _heard = [];
@@ -22,18 +23,29 @@ internal sealed class SynchronousCommits
     private Ack? _last;
     private string? _lastPrimary;
 
-    public SynchronousCommits(SimCluster cluster, Exceptions exceptions)
+    public SynchronousCommits(SimCluster cluster, Exceptions exceptions, ManualFailovers failovers)
     {
+        _failovers = failovers;
         (_cluster, _exceptions, _promised) = (cluster, exceptions, new(cluster.Violations));
         cluster.Happened += (agent, _, state) => _heard[agent] = state.Peers.Answers;
     }
 
-    /// <summary>An operator has said who leads, whatever it lacks, or that nobody is bound; or the store broke its word, or forgot who may lead.</summary>
-    private bool IsExcused => _cluster.Etcd.WasWiped || _exceptions.ExcuseTwoWriters || _cluster.LeaderWasNamedByHand || _cluster.SynchronousModeEnded || _cluster.Synchronous.Mode == "off";
+    /// <summary>
+    /// An operator has said who leads, whatever it lacks, or that nobody is bound; or the store broke its word.
+    /// </summary>
+    private bool IsExcused =>
+        _exceptions.ExcuseTwoWriters || _cluster.SynchronousModeEnded || _cluster.Synchronous.Mode == "off";
+
+    /// <summary><c>/sync</c> as a leader last wrote it, even if the DCS has lost that since.</summary>
+    public StoredSync? LastSync { get; private set; }
+
+    /// <summary>Releases the agents from the promise for some commits.</summary>
+    /// <returns>Whether any commit matched.</returns>
+    public bool Forget(Func<Ack, bool> isExcused) => _promised.Forget(commit => isExcused(_acks[(int)commit.Id]));
 
     public void Acknowledged(Ack ack)
     {
-        if (_cluster.Leader != ack.Server.Name)
+        if (_cluster.Leader != ack.Server.Name && !HasLostItsKeyUnawares(ack.Server))
         {
             return; // a second writer is judged elsewhere, and where it is excused, such as on a host that was frozen, it can promise nothing
         }
@@ -45,27 +57,36 @@ internal sealed class SynchronousCommits
             _acks.Add(ack);
         }
 
+        NoteWhoCaughtUp(ack);
         _last = ack;
         CheckWhoMayBeElected();
     }
 
     /// <summary>The key <c>/sync</c> was written or deleted.</summary>
-    public void Written(string? value)
+    public void Written(string? value, ChangeCause cause)
     {
         _cluster.World.Journal.Write("etcd", $"/sync is {value ?? "gone"}");
-        _sync = value is null ? null : StoredSync.Read(value);
+        if (cause == ChangeCause.Rollback)
+        {
+            _sync = null; // no election may go by it, so only an actual loss is judged until a leader writes it
+            return;
+        }
+
+        _sync = LastSync = value is null ? null : StoredSync.Read(value);
         CheckWhoMayBeElected();
     }
 
     /// <summary>A node that did not hold the leader key has got it.</summary>
     public void Granted(SimNode winner)
     {
-        if (winner.LastReason == ReasonId.RequestedCandidate && IsFailoverByHand())
+        if (_failovers.IsForced(winner))
         {
             _promised.Forget(); // the operator insists
         }
 
-        if (winner.LastReason != Races.Race || winner.Agent is not { } agent || _sync is not { } sync || sync.Leader == winner.Name || IsExcused)
+        if (winner.LastReason != Races.Race || winner.Agent is not { } agent || _sync is not { } sync
+            || sync.Leader == winner.Name || IsExcused
+            || _exceptions.IsLockUnreliable)
         {
             return;
         }
@@ -85,9 +106,9 @@ internal sealed class SynchronousCommits
     public void BecameWritable(SimNode node)
     {
         _lastPrimary = _cluster.Leader == node.Name ? node.Name : _lastPrimary;
-        if (IsExcused || _cluster.Nodes.Any(other => other.Server.Directory.CameBack))
+        if (IsExcused || _failovers.IsForced(node))
         {
-            _promised.Forget(); // or a volume came back with old data: a disk that forgets what it has confirmed is out of any protection
+            _promised.Forget();
             return;
         }
 
@@ -97,18 +118,24 @@ internal sealed class SynchronousCommits
         }
 
         // Where nobody has it any more, all directories that had it are lost: more than one standby was to outlive.
-        _promised.BecamePrimary(node.Name, commit => node.Server.Contains(_acks[(int)commit.Id]) || !_cluster.Nodes.Any(other => other.Server.Contains(_acks[(int)commit.Id])));
+        Forget(ack => !_cluster.Nodes.Any(other => other.Server.Contains(ack)));
+        _promised.BecamePrimary(node.Name, commit => node.Server.Contains(_acks[(int)commit.Id]));
     }
 
-    private bool IsFailoverByHand()
-    {
-        if (_cluster.Etcd.Find(SimCluster.Prefix + "failover") is not { } stored)
-        {
-            return false;
-        }
+    /// <summary>
+    /// A rollback or an edit of the leader key does not release the running primary from its promise.
+    /// </summary>
+    private bool HasLostItsKeyUnawares(Postgres.SimServer server) =>
+        server.Name == _lastPrimary && _exceptions.IsLockUnreliable && !_exceptions.ExcuseTwoWriters
+        && _cluster.Find(server.Name) is { HasJustThawed: false, IsUnwatched: false };
 
-        using var request = JsonDocument.Parse(stored.Value);
-        return !request.RootElement.TryGetProperty("leader", out _);
+    private void NoteWhoCaughtUp(Ack ack)
+    {
+        foreach (var node in _cluster.Nodes)
+        {
+            var directory = node.Server.Directory;
+            directory.WentBack = directory.WentBack && !directory.Contains(_last ?? ack);
+        }
     }
 
     /// <summary>Each set of members that could elect a leader at this moment has one with the last commit that a client was told of.</summary>
@@ -119,7 +146,11 @@ internal sealed class SynchronousCommits
             return;
         }
 
-        var lacking = sync.Standbys.Where(name => _cluster.Find(name)?.Server is { Run.IsInRecovery: true } standby && !standby.Contains(ack)).ToArray();
+        // The leader cannot know at once that a standby went back. That standby itself must stay out of elections.
+        var lacking = sync.Standbys
+            .Where(name => _cluster.Find(name)?.Server
+                is { Run.IsInRecovery: true, Directory.WentBack: false } standby && !standby.Contains(ack))
+            .ToArray();
         if (lacking.Length > sync.Quorum)
         {
             _cluster.Violations.Add("S4", $"/sync lets {string.Join(" or ", lacking)} lead after {sync.Leader}, which lack its last commit (quorum {sync.Quorum})");

@@ -41,7 +41,8 @@ internal sealed class TimelineNumbersAreUsedOnce(SimCluster cluster)
         {
             cluster.World.Count("timelines judged");
         }
-        else if (!_byHand.Contains(server) && !cluster.Etcd.WasWiped && !_untold.Contains(_used[(server.Directory.SystemIdentifier, branch.Number.Value)]))
+        else if (!_byHand.Contains(server) && !cluster.Etcd.WasRolledBack
+            && !_untold.Contains(_used[(server.Directory.SystemIdentifier, branch.Number.Value)]))
         {
             cluster.Violations.Add("S7", $"{server.Name} has begun a second timeline {branch.Number}");
         }

@@ -12,7 +12,7 @@ internal sealed class TrueAnswers(SimCluster cluster)
     public void Refused(SimNode node, string key, bool deletes, Errand errand)
     {
         cluster.World.Count("refusals judged");
-        if (errand.Revision == 0 || cluster.Etcd.WasWiped)
+        if (errand.Revision == 0 || cluster.Etcd.WasRolledBack)
         {
             return; // revisions begin anew in a store that was wiped: they prove nothing
         }

@@ -97,6 +97,13 @@ internal sealed class SimCluster
     /// <summary>An agent had the operator's scripts told something.</summary>
     public event Action<SimNode, Callback>? Told;
 
+    /// <summary>A node's disk was reverted with its record; with a copy of its data directory from before.</summary>
+    public event Action<SimNode, SimDirectory>? WholeDiskReverted;
+
+    /// <summary>All agents run, every standby streams from a writable leader, and etcd has a quorum.</summary>
+    public bool IsHealthy => Etcd.HasQuorum && LeaderNode is { Server.IsWritable: true } leader
+        && Nodes.All(node => node.Agent is { IsToldToEnd: false } && (node == leader || node.StreamsFrom(leader)));
+
     /// <summary>The leader key's value in the store's true state; null when there is none.</summary>
     public string? Leader => Etcd.Leader(Prefix);
 
@@ -137,6 +144,26 @@ internal sealed class SimCluster
         {
             StartEtcd(member);
         }
+    }
+
+    /// <summary>Powers the node off and reverts its disk. The node stays down until <see cref="PowerOn"/>.</summary>
+    public void RevertDisk(SimNode node, DiskSnapshot snapshot, RevertScope scope)
+    {
+        PowerOff(node);
+        var directory = node.Server.Directory;
+        var before = new SimDirectory();
+        before.CopyFrom(directory);
+        directory.CopyFrom(snapshot.Directory);
+        directory.WentBack = directory.WasReplaced = true;
+        node.Server.Write($"is reverted from {before.WalEnd} to {directory.WalEnd} ({scope})");
+        if (scope == RevertScope.DataDirectory)
+        {
+            directory.CopyId = Servers.NewCopyId();
+            return;
+        }
+
+        node.Record.Saved = snapshot.Record;
+        WholeDiskReverted?.Invoke(node, before);
     }
 
     /// <summary>Unless its machine is off, or it runs.</summary>

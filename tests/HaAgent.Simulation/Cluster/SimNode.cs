@@ -31,12 +31,14 @@ internal sealed class SimNode
         _cluster = cluster;
         Host = host;
         Server = server;
+        MemberKey = $"{SimCluster.Prefix}members/{host.Name}";
         Guard = new(host, server)
         {
             Watchdog = cluster.Plan.WatchdogMargin is not { } margin ? null
                 : new(host, () => margin < 0 ? TimeSpan.FromSeconds(cluster.Times.Ttl) / 2 : TimeSpan.FromSeconds(margin), ResetHost),
         };
         Promises = new(host);
+        Record = new(server.Faults);
         _around = new()
         {
             Identity = new NodeIdentity(new NodeName(host.Name), SimCluster.Scope, $"postgres://{host}:5432/postgres", $"http://{host}:8008/patroni", null),
@@ -45,6 +47,7 @@ internal sealed class SimNode
             AttachToServer = (process, clock) => new SimPostgres(server, process, clock),
             Guard = Guard,
             Promises = Promises,
+            Record = Record,
             Refused = (key, deletes, errand) => cluster.OnRefused(this, key, deletes, errand),
             Habits = cluster.Scripts,
             Agreed = () => cluster.OnAgreed(this),
@@ -61,6 +64,7 @@ internal sealed class SimNode
     public SimServer Server { get; }
     public SimGuard Guard { get; }
     public SimPromises Promises { get; }
+    public SimRecordFile Record { get; }
 
     /// <summary>The agent's configuration file; it is read when the agent starts, and when an operator has it reloaded.</summary>
     public LocalSettings Local { get; set; } = new(null, null, HasBootstrap: true);
@@ -69,6 +73,9 @@ internal sealed class SimNode
     public SimAgent? Agent { get; private set; }
 
     public string Name => Host.Name;
+
+    /// <summary>The full path of its member record in etcd.</summary>
+    public string MemberKey { get; }
 
     /// <summary>The machine is off.</summary>
     public bool IsDown { get; private set; }
@@ -135,6 +142,16 @@ internal sealed class SimNode
         Server.EndTools();
         Server.Directory.Clear();
         World.Journal.Write($"{Name}", "its data directory is lost");
+    }
+
+    /// <summary>An operator stops the agent and the server, and restores a backup as a standby.</summary>
+    public void RestoreBackupByHand(SimDirectory backup)
+    {
+        KillAgent(stay: true);
+        Server.KillEverything();
+        Server.EndTools();
+        Server.RestoreBackup(backup);
+        Server.Directory.HasStandbySignal = true;
     }
 
     /// <summary>For a report.</summary>

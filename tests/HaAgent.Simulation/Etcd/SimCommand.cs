@@ -14,7 +14,9 @@ internal enum ChangeCause
     /// <summary>A lease ended before its time (etcd-io/etcd#15247).</summary>
     EarlyRevoke,
     Operator,
-    Wipe,
+
+    /// <summary>A wipe, a restore, or a delete of all keys.</summary>
+    Rollback,
 }
 
 /// <param name="Who">A client's process; empty when there is none.</param>

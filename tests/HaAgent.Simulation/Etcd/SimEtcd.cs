@@ -216,23 +216,35 @@ internal sealed class SimEtcd
         }
     }
 
-    /// <summary>At least once.</summary>
-    public bool WasWiped { get; private set; }
+    /// <summary>How often it was wiped or restored, or all keys were deleted.</summary>
+    public int Rollbacks { get; private set; }
 
-    /// <summary>All data are gone.</summary>
-    internal void Wipe(bool keepsClusterId)
+    public bool WasRolledBack => Rollbacks > 0;
+
+    /// <summary>Raised before a rollback, with the highest revision whose changes remain.</summary>
+    public event Action<long>? RollingBack;
+
+    internal void NoteRollback(long revision)
     {
-        WasWiped = true;
+        Rollbacks++;
+        RollingBack?.Invoke(revision);
+    }
+
+    /// <summary>
+    /// Restarts all members from a snapshot. The Raft term begins again, and each lease gets its full TTL.
+    /// </summary>
+    internal void Restore(EtcdSnapshot snapshot, bool keepsClusterId)
+    {
         ClusterId = keepsClusterId ? ClusterId : _chance.Next();
         foreach (var member in Members)
         {
             member.Kill();
             member.Start();
             member.Raft.Wipe();
-            member.Server.Wipe();
+            member.Server.Restore(snapshot.Revision);
         }
 
-        State.Wipe();
+        State.Restore(snapshot);
     }
 
     private void ScheduleTick() => World.Time.After(_chance.Milliseconds(90, 110), () =>

@@ -69,8 +69,37 @@ internal sealed class SimFaults(SimEtcd cluster)
     public void Wipe(bool keepsClusterId)
     {
         cluster.Note(keepsClusterId ? "is wiped and begins anew" : "is wiped and begins as another cluster");
-        cluster.Wipe(keepsClusterId);
+        cluster.NoteRollback(EtcdSnapshot.Empty.Revision);
+        cluster.Restore(EtcdSnapshot.Empty, keepsClusterId);
         cluster.World.Count("etcd wiped");
+    }
+
+    /// <summary><c>etcdutl snapshot restore</c> on every member.</summary>
+    /// <param name="bump"><c>--bump-revision</c>; 0 for none.</param>
+    public void Restore(EtcdSnapshot snapshot, bool keepsClusterId, long bump = 0)
+    {
+        cluster.Note(string.Create(
+            CultureInfo.InvariantCulture,
+            $"is restored to revision {snapshot.Revision} + {bump}, same cluster id: {keepsClusterId}"));
+        cluster.NoteRollback(snapshot.Revision);
+        cluster.Restore(bump > 0 ? snapshot.Bumped(bump) : snapshot, keepsClusterId);
+    }
+
+    /// <summary><c>etcdctl del --prefix</c>. Leases, the revision and the Raft term go on.</summary>
+    /// <returns>False if there is no quorum to do it.</returns>
+    public bool DeleteAllKeys()
+    {
+        if (!cluster.HasQuorum)
+        {
+            return false;
+        }
+
+        var transaction = new TxnRequest();
+        transaction.Success.Add(
+            cluster.Store.Keys.Select(key => new RequestOp { RequestDeleteRange = new() { Key = key.Key } }));
+        cluster.Note("all keys are deleted");
+        cluster.NoteRollback(EtcdSnapshot.Empty.Revision);
+        return Operate(new(CommandKind.Transaction, transaction, new(ChangeCause.Rollback, "")));
     }
 
     /// <summary>Forgets all history before now; watches cannot begin there any more.</summary>

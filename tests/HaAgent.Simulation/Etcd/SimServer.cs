@@ -125,7 +125,7 @@ internal sealed class SimServer
         }
     }
 
-    public void Wipe() => (Revision, Applied) = (1, 0);
+    public void Restore(long revision) => (Revision, Applied) = (revision, 0);
 
     public ResponseHeader Header(long revision) => new()
     {

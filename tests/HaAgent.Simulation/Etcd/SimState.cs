@@ -64,15 +64,16 @@ internal sealed class SimState
         }
     }
 
-    public void Wipe()
+    public void Restore(EtcdSnapshot snapshot)
     {
         var before = Store;
         (Store, _machine) = Empty();
         _decided.Clear();
         _proposed.Clear();
-        foreach (var key in before.Keys)
+        Store.Load(snapshot);
+        foreach (var path in before.Keys.Concat(Store.Keys).Select(key => key.Key.ToStringUtf8()).Distinct())
         {
-            Raise(new(key.Key.ToStringUtf8(), key, null, before.Revision, new(ChangeCause.Wipe, "")));
+            Raise(new(path, before.Find(path), Store.Find(path), before.Revision, new(ChangeCause.Rollback, "")));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Etcdserverpb;
 using Google.Protobuf;
 using Mvccpb;
@@ -55,6 +56,31 @@ internal sealed class SimStore(Action<KeyChange> changed)
         string.CompareOrdinal(path, from) >= 0 && string.CompareOrdinal(path, end) < 0;
 
     public void Compact() => CompactedAt = Revision;
+
+    public EtcdSnapshot Snapshot() => new(
+        Revision,
+        CompactedAt,
+        [.. Keys],
+        [.. _history],
+        Leases.ToImmutableDictionary(lease => lease.Key, lease => lease.Value.Ttl));
+
+    /// <summary>Fills a new store, without reporting any change.</summary>
+    public void Load(EtcdSnapshot snapshot)
+    {
+        (Revision, CompactedAt) = (snapshot.Revision, snapshot.CompactedAt);
+        _history.AddRange(snapshot.History);
+        foreach (var (id, ttl) in snapshot.LeaseTtls)
+        {
+            Leases.Add(id, new(ttl));
+        }
+
+        foreach (var key in snapshot.Keys)
+        {
+            var path = key.Key.ToStringUtf8();
+            _keys.Add(path, key);
+            Leases.GetValueOrDefault(key.Lease)?.Keys.Add(path);
+        }
+    }
 
     /// <summary>Ends a lease and deletes all its keys, in one revision.</summary>
     /// <returns>False when there is no such lease.</returns>

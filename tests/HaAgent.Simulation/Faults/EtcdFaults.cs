@@ -21,15 +21,12 @@ internal static class EtcdFaults
         new("etcd tokens expired", 9, ExpireTokens),
         new("etcd compacted", 4, Compact),
         new("etcd member stale", 4, MakeStale),
-        new("etcd wiped", 5, Wipe),
+        new("etcd wiped", 5, Wipe) { RollsBackDcs = true },
         new("lease revoked early", 4, RevokeEarly),
         new("reply lost", 8, LoseReply),
         new("answer late", 5, DelayAnswer),
         new("deposed leader answers keepalives", 6, Depose),
     ];
-
-    /// <summary>Whatever was held on the old state may still be believed for so long.</summary>
-    private static TimeSpan Forgotten(FaultScene s) => TimeSpan.FromSeconds(s.Cluster.LongestTtl + 10);
 
     private static SimMember Member(FaultScene s) =>
         s.Etcd.RaftLeader is { } leader && s.Chance.Happens(0.6) ? leader : s.Chance.OneOf(s.Etcd.Members);
@@ -138,11 +135,7 @@ internal static class EtcdFaults
     private static FaultInAction RefuseWrites(FaultScene s)
     {
         var span = s.BeyondLease();
-        if (s.Exceptions.ExcuseTwoWriters)
-        {
-            s.Exceptions.Excuse(span + Forgotten(s)); // what it forgot it cannot be told again meanwhile
-        }
-
+        s.Exceptions.Prolong(span); // what it forgot it cannot be told again meanwhile
         s.Etcd.RefusesWrites = true;
         s.Matters("etcd refuses writes");
         return new("out of space", span, () => s.Etcd.RefusesWrites = false);
@@ -165,7 +158,6 @@ internal static class EtcdFaults
 
     private static FaultInAction Wipe(FaultScene s)
     {
-        s.Exceptions.Excuse(Forgotten(s));
         s.Etcd.Faults.Wipe(keepsClusterId: s.Chance.Happens(0.3));
         s.Matters("etcd wiped");
         return new("", TimeSpan.Zero);
@@ -178,7 +170,7 @@ internal static class EtcdFaults
             return null;
         }
 
-        s.Exceptions.Excuse(Forgotten(s));
+        s.Exceptions.Excuse();
         s.Etcd.Faults.EarlyRevoke(SimCluster.Prefix + "leader");
         s.Matters("lease revoked early");
         return new("the leader's", TimeSpan.Zero);

@@ -11,7 +11,10 @@ namespace HaAgent.Simulation.Faults;
 internal sealed record FaultKind(string Name, int Weight, Func<FaultScene, FaultInAction?> Begin)
 {
     /// <summary>How often it is to matter in 1,000 histories: well below what is seen, for every change of the code plays them in another way.</summary>
-    public int Wanted { get; init; } = 120;
+    public int Wanted { get; init; } = 105;
+
+    /// <summary>It only takes the DCS back, which must not stop the primary of a healthy cluster.</summary>
+    public bool RollsBackDcs { get; init; }
 }
 
 /// <summary>What a fault may do, and with what luck.</summary>
@@ -21,6 +24,10 @@ internal sealed class FaultScene(SimCluster cluster, Chance chance, Checkers.Exc
     public Chance Chance { get; } = chance;
     public Checkers.Exceptions Exceptions { get; } = exceptions;
     public SimWorld World => Cluster.World;
+    public required Backups Backups { get; init; }
+
+    /// <summary>Begins another fault now, unless the time for faults is over.</summary>
+    public required Action<FaultKind> FollowUp { get; init; }
     public SimEtcd Etcd => Cluster.Etcd;
     public SimNetwork Network => Cluster.World.Network;
 

@@ -7,15 +7,41 @@ namespace HaAgent.Simulation.Faults;
 /// <summary>Which faults begin when. Whom they hit is decided when they begin, by what the cluster is then.</summary>
 internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> Faults)
 {
-    public static readonly ImmutableArray<FaultKind> Kinds =
+    private static readonly ImmutableArray<FaultKind> Ordinary =
         [.. ProcessFaults.All, .. NetworkFaults.All, .. ServerFaults.All, .. EtcdFaults.All, .. OperatorFaults.All];
 
-    /// <summary>A few faults with calm between them in one of four histories; else many, which overlap.</summary>
+    public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All];
+
+    /// <summary>
+    /// Seeds 7, 11, 15 and so on. None of them is recorded in <c>eng/mutants.txt</c> for another fault.
+    /// </summary>
+    public static bool HasRollbacks(ulong seed) => seed > 3 && seed % 4 == 3;
+
     public static FaultPlan Of(ulong seed, TimeSpan from, TimeSpan to)
+    {
+        var plan = OfOrdinaryFaults(seed, from, to);
+        return HasRollbacks(seed) ? plan.WithRollbacks(Chance.Of(seed, "rollbacks"), from, to) : plan;
+    }
+
+    /// <summary>Many other faults would excuse what a rollback breaks, so half of the plans keep few or none.</summary>
+    private FaultPlan WithRollbacks(Chance chance, TimeSpan from, TimeSpan to)
+    {
+        var share = chance.OneOf([0, 0.25, 1, 1]);
+        var faults = Faults.Where(_ => chance.Happens(share)).ToList();
+        var count = share == 0 ? 1 + chance.Below(3) : 2 + chance.Below(4);
+        for (var i = 0; i < count; i++)
+        {
+            faults.Add((chance.Between(from, to), Draw(RollbackFaults.All, chance)));
+        }
+
+        return new([.. faults.OrderBy(fault => fault.At)]);
+    }
+
+    /// <summary>A few faults with calm between them in one of four histories; else many, which overlap.</summary>
+    private static FaultPlan OfOrdinaryFaults(ulong seed, TimeSpan from, TimeSpan to)
     {
         var chance = Chance.Of(seed, "faults");
         var count = chance.Happens(0.2) ? 3 : 14 + chance.Below(15);
-        var weights = Kinds.Sum(kind => kind.Weight);
         var faults = new List<(TimeSpan At, FaultKind Kind)>();
         for (var i = 0; i < count; i++)
         {
@@ -27,7 +53,7 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
                 at = faults[chance.Below(faults.Count)].At + chance.Seconds(0, 5);
             }
 
-            faults.Add((at < to ? at : to, Draw(chance.Below(weights))));
+            faults.Add((at < to ? at : to, Draw(Ordinary, chance)));
         }
 
         return new([.. faults.OrderBy(fault => fault.At)]);
@@ -36,9 +62,10 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     public override string ToString() => string.Join(
         "; ", Faults.Select(fault => string.Create(CultureInfo.InvariantCulture, $"{fault.At.TotalSeconds:0.0} s {fault.Kind.Name}")));
 
-    private static FaultKind Draw(int ticket)
+    private static FaultKind Draw(ImmutableArray<FaultKind> kinds, Chance chance)
     {
-        foreach (var kind in Kinds)
+        var ticket = chance.Below(kinds.Sum(kind => kind.Weight));
+        foreach (var kind in kinds)
         {
             if ((ticket -= kind.Weight) < 0)
             {

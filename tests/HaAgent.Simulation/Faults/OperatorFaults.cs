@@ -173,7 +173,7 @@ internal static class OperatorFaults
             return null;
         }
 
-        s.Exceptions.Excuse(TimeSpan.FromSeconds(s.Cluster.LongestTtl + 10));
+        s.Exceptions.NoteLeaderKeyEdit();
         s.Etcd.Faults.Delete(SimCluster.Prefix + "leader");
         s.Matters("leader key deleted by hand");
         return new("", TimeSpan.Zero);
@@ -181,7 +181,7 @@ internal static class OperatorFaults
 
     private static FaultInAction PutLeader(FaultScene s)
     {
-        s.Exceptions.Excuse(TimeSpan.FromSeconds(s.Cluster.LongestTtl + 10));
+        s.Exceptions.NoteLeaderKeyEdit();
         var name = s.Chance.OneOf(s.Cluster.Nodes).Name;
         s.Etcd.Faults.Put(SimCluster.Prefix + "leader", name);
         s.Cluster.LeaderWasNamedByHand = true;
@@ -189,7 +189,7 @@ internal static class OperatorFaults
         return new($"{name}, without a lease", s.Chance.Seconds(5, 30), () =>
         {
             // A key that hangs on no lease never ends by itself: only whoever put it can take it away.
-            s.Exceptions.Excuse(TimeSpan.FromSeconds(s.Cluster.LongestTtl + 10));
+            s.Exceptions.NoteLeaderKeyEdit();
             if (s.Etcd.LeaderLease(SimCluster.Prefix) == 0)
             {
                 s.Etcd.Faults.Delete(SimCluster.Prefix + "leader");

@@ -28,6 +28,7 @@ internal static class Creation
             branch.Add(new(branch, FirstCheckpoint, FirstCheckpoint, end));
             directory.Content = DirectoryContent.Initialized;
             directory.SystemIdentifier = server.History.NewSystemIdentifier();
+            directory.CopyId = server.History.NewCopyId();
             directory.Branch = branch;
             directory.HighestKnown = branch.Number;
             directory.Written = directory.Flushed = end;
@@ -78,12 +79,27 @@ internal static class Creation
         return tool;
     }
 
+    /// <summary>A replica creation method that restores an old backup.</summary>
+    public static SimTool Restore(SimServer server, SimDirectory backup, Action<string?> ended)
+    {
+        var tool = new SimTool(server, "restore", ended);
+        server.Directory.Content = DirectoryContent.Partial;
+        tool.Process.After(server.Chance.Seconds(0.5, 5), () =>
+        {
+            server.RestoreBackup(backup);
+            server.Directory.IsMarked = true; // the agent removes its marker when the method has ended
+            tool.End(null);
+        });
+        return tool;
+    }
+
     private static void Fill(SimServer copy, SimServer source, CheckpointRecord from)
     {
         var directory = copy.Directory;
         var there = source.Directory;
         directory.Content = DirectoryContent.Initialized;
         directory.SystemIdentifier = there.SystemIdentifier;
+        directory.CopyId = copy.History.NewCopyId();
         directory.Branch = there.Branch;
         directory.HighestKnown = there.HighestKnown;
         directory.DynamicConfig = there.DynamicConfig;

@@ -12,6 +12,8 @@ internal sealed class Outages(SimServer server)
 
     private ServerRun? Run => server.Run;
 
+    public bool IsUnmounted => _unmounted is not null;
+
     public void KillEverything()
     {
         if (server.Faults.DiskHangs)
@@ -112,6 +114,7 @@ internal sealed class Outages(SimServer server)
             server.Tool?.End("input/output error");
             _unmounted = null;
             mounted.CameBack = true;
+            mounted.WasReplaced |= server.Directory.Branch is not null;
             server.Show(mounted);
         }
     }

@@ -144,6 +144,7 @@ internal static class Rewinding
             }
 
             directory.IsBroken = false;
+            directory.WasReplaced = true;
             directory.Branch = there.Branch;
             directory.HighestKnown = there.HighestKnown;
             directory.DynamicConfig = there.DynamicConfig;

@@ -72,7 +72,8 @@ internal static class ServerAnswer
                 sync.State(run.Senders.Streams, stream), stream.Priority, stream.Flushed)
             {
                 Written = stream.Flushed,
-                Replayed = stream.Flushed,
+                Replayed = stream.Replayed,
+                Slot = stream.Slot?.Name,
             });
         }
 

@@ -19,6 +19,9 @@ internal sealed class ServerFaults(Chance chance)
     public bool FailNextBackup { get; set; }
     public bool FailNextRewind { get; set; }
 
+    /// <summary>The backup that the next replica creation restores instead of running pg_basebackup.</summary>
+    public SimDirectory? NextCloneRestores { get; set; }
+
     /// <summary>The next time that an agent is to remove the directory, something holds on to it.</summary>
     public bool FailNextRemoval { get; set; }
 

@@ -54,8 +54,8 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
                 return obstacle;
             }
 
-            problem = await CreateAsync(
-                "pg_basebackup", ended => Creation.BaseBackup(Server, source.ConnUrl, ended), stop).ConfigureAwait(false);
+            problem = await CreateAsync("pg_basebackup", ended => BeginClone(source, ended), stop)
+                .ConfigureAwait(false);
             if (problem is null)
             {
                 Directory.HasPromoteFile = false;
@@ -111,6 +111,15 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
             Server.Tool = Server.Tool == tool ? null : Server.Tool;
             throw;
         }
+    }
+
+    private SimTool BeginClone(Upstream source, Action<string?> ended)
+    {
+        var backup = Server.Faults.NextCloneRestores;
+        Server.Faults.NextCloneRestores = null;
+        return backup is null
+            ? Creation.BaseBackup(Server, source.ConnUrl, ended)
+            : Creation.Restore(Server, backup, ended);
     }
 
     private async Task<string?> CreateAsync(string name, Func<Action<string?>, SimTool> begin, CancellationToken stop)

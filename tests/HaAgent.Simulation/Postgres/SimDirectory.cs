@@ -17,6 +17,9 @@ internal sealed class SimDirectory
     public DirectoryContent Content { get; set; }
     public string SystemIdentifier { get; set; } = "";
 
+    /// <summary>New in each copy and file-level restore; a rewind or a block-level snapshot keeps it.</summary>
+    public string CopyId { get; set; } = "";
+
     public ControlState State
     {
         get => _state;
@@ -48,6 +51,8 @@ internal sealed class SimDirectory
 
     /// <summary>What is written but may be in the machine's memory only: lost with the machine, not with a process.</summary>
     public Lsn Written { get; set; }
+
+    public WalPosition WalEnd => Branch is null ? WalPosition.Unknown : new(Branch.Number, Written);
 
     /// <summary>WAL before this was recycled.</summary>
     public Lsn Oldest { get; set; }
@@ -87,11 +92,41 @@ internal sealed class SimDirectory
     /// <summary>Somebody has moved it away under the server, which goes on with the files that it has open.</summary>
     public bool IsMovedAway { get; set; }
 
+    /// <summary>
+    /// It was reverted or restored from a backup, and has not acknowledged or received the latest commit since.
+    /// </summary>
+    public bool WentBack { get; set; }
+
+    /// <summary>At some time a directory that held data here was lost, replaced, reverted or rewound.</summary>
+    public bool WasReplaced { get; set; }
+
+    public bool Contains(Ack ack) => Branch is { } branch && branch.Includes(ack.Branch, ack.Lsn, Written);
+
+    /// <summary>Takes over what the other directory has on disk, as a block-level snapshot would.</summary>
+    public void CopyFrom(SimDirectory other)
+    {
+        Clear();
+        (Content, SystemIdentifier, CopyId) = (other.Content, other.SystemIdentifier, other.CopyId);
+        (_state, Checkpoint, MinimumRecoveryEnd) = (other.State, other.Checkpoint, other.MinimumRecoveryEnd);
+        (HasStandbySignal, HasBackupLabel) = (other.HasStandbySignal, other.HasBackupLabel);
+        (HasPromoteFile, IsBroken) = (other.HasPromoteFile, other.IsBroken);
+        (Branch, Flushed, Written, Oldest) = (other.Branch, other.Flushed, other.Flushed, other.Oldest);
+        (HighestKnown, PassedOver) = (other.HighestKnown, other.PassedOver);
+        (DynamicConfig, IsSynchronous) = (other.DynamicConfig, other.IsSynchronous);
+        (UpstreamUrl, SlotName, CommitNames) = (other.UpstreamUrl, other.SlotName, other.CommitNames);
+        (IsMarked, HasServed) = (other.IsMarked, other.HasServed);
+        foreach (var (name, slot) in other.Slots)
+        {
+            Slots.Add(name, slot.Copy());
+        }
+    }
+
     public void Clear()
     {
-        CameBack = IsMovedAway = false;
+        WasReplaced |= Branch is not null;
+        CameBack = IsMovedAway = WentBack = false;
         Content = DirectoryContent.Empty;
-        SystemIdentifier = "";
+        SystemIdentifier = CopyId = "";
         _state = ControlState.StartingUp;
         Checkpoint = null;
         MinimumRecoveryEnd = null;
@@ -105,7 +140,8 @@ internal sealed class SimDirectory
         Slots.Clear();
     }
 
-    public DataDirectory Read() => Content switch
+    /// <param name="withWalEnd">No process writes WAL, so its end can be read.</param>
+    public DataDirectory Read(bool withWalEnd = false) => Content switch
     {
         _ when IsMovedAway => new DataDirectory.Empty(),
         DirectoryContent.Unreadable => new DataDirectory.Unreadable("Input/output error"),
@@ -115,6 +151,8 @@ internal sealed class SimDirectory
             SystemIdentifier, _state, Checkpoint.Position, HasStandbySignal, HasBackupLabel, IsMarked, new(1, Inode))
         {
             Damaged = IsBroken,
+            CopyId = CopyId,
+            WalEnd = withWalEnd ? WalEnd : null,
         },
         _ => new DataDirectory.Empty(),
     };

@@ -10,6 +10,7 @@ internal sealed class SimHistory(SimWorld world)
     private readonly SortedDictionary<string, SimServer> _servers = new(StringComparer.Ordinal);
     private readonly Chance _chance = world.Stream("postgres");
     private int _branches;
+    private int _copies;
     private int _pids = 1000;
 
     public SimWorld World { get; } = world;
@@ -54,6 +55,9 @@ internal sealed class SimHistory(SimWorld world)
     /// <summary>Copy and source: a base backup has ended well.</summary>
     public event Action<SimServer, SimServer>? Cloned;
 
+    /// <summary>Its directory was filled from an old backup.</summary>
+    public event Action<SimServer>? BackupRestored;
+
     /// <summary>Before it has any effect, and by whom.</summary>
     public event Action<SimServer, StopMode, string>? StopRequested;
 
@@ -70,6 +74,8 @@ internal sealed class SimHistory(SimWorld world)
 
     public string NewSystemIdentifier() => $"74{_chance.Next() % 100_000_000_000_000_000UL:00000000000000000}";
 
+    public string NewCopyId() => $"copy-{++_copies}";
+
     public int NewPid() => _pids += 1 + _chance.Below(20);
 
     public void RaiseBecameWritable(SimServer server) => BecameWritable?.Invoke(server);
@@ -78,6 +84,7 @@ internal sealed class SimHistory(SimWorld world)
     public void RaiseRewindBegun(SimServer target, SimServer source) => RewindBegun?.Invoke(target, source);
     public void RaiseDiscarded(SimServer server, string reason) => Discarded?.Invoke(server, reason);
     public void RaiseCloned(SimServer copy, SimServer source) => Cloned?.Invoke(copy, source);
+    public void RaiseBackupRestored(SimServer server) => BackupRestored?.Invoke(server);
     public void RaiseStopRequested(SimServer server, StopMode mode, string by) => StopRequested?.Invoke(server, mode, by);
     public void RaiseEnded(SimServer server, string how) => Ended?.Invoke(server, how);
 }

@@ -36,7 +36,7 @@ internal sealed class SimObserver
     {
         _side.Adopt();
         _pidFile = _side.Held;
-        var directory = _side.Server.Faults.DiskHangs ? Unreadable() : _side.Directory.Read();
+        var directory = _side.Server.Faults.DiskHangs ? Unreadable() : ReadDirectory();
         _board.Post(_board.Latest with
         {
             Directory = directory,
@@ -87,6 +87,9 @@ internal sealed class SimObserver
         _board.Post(_board.Latest with
         {
             Process = _side.Process,
+            Directory = _board.Latest.Directory is DataDirectory.Initialized directory
+                ? directory with { WalEnd = null } // stale once a server has started
+                : _board.Latest.Directory,
             Sql = _side.Process is ServerProcess.Running
                 ? new SqlReading.Unknown("not asked yet")
                 : new SqlReading.Unknown("PostgreSQL is not running"),
@@ -143,11 +146,14 @@ internal sealed class SimObserver
         }
 
         await _side.Milliseconds(0.05, 0.5).ConfigureAwait(false);
-        var directory = _side.Directory.Read();
+        var directory = ReadDirectory();
         _pidFile = _side.Server.Run is { Postmaster.IsDead: false } run ? run : null;
         _side.Adopt();
         _board.Post(_board.Latest with { Directory = directory });
     }
+
+    private DataDirectory ReadDirectory() =>
+        _side.Directory.Read(withWalEnd: _side.Server is { Run: null, Tool: null or { Process.IsDead: true } });
 
     private static DataDirectory.Unreadable Unreadable() =>
         new($"the disk has not answered for {DiskAnswersWithin.TotalSeconds:0} s");

@@ -66,8 +66,20 @@ internal sealed class SimServer : IGuarded
     public bool HasClientBackends => Run is { HasClients: true };
 
     /// <summary>What was acknowledged is in this server's history.</summary>
-    public bool Contains(Ack ack) =>
-        Directory.Branch is { } branch && branch.Includes(ack.Branch, ack.Lsn, Directory.Written);
+    public bool Contains(Ack ack) => Directory.Contains(ack);
+
+    public bool IsUnmounted => _outages.IsUnmounted;
+
+    /// <summary>Fills the directory from a base backup of a primary. No server may be running.</summary>
+    public void RestoreBackup(SimDirectory backup)
+    {
+        Directory.CopyFrom(backup);
+        Directory.CopyId = History.NewCopyId();
+        Directory.HasBackupLabel = Directory.WentBack = Directory.WasReplaced = true;
+        Directory.Slots.Clear();
+        Write($"is restored from a backup that ends at {backup.Branch}:{backup.Flushed}");
+        History.RaiseBackupRestored(this);
+    }
 
     /// <summary>A write over a connection of its own.</summary>
     /// <returns>False when it is refused at once. True: it is under way, and may never be answered.</returns>

@@ -30,6 +30,7 @@ internal sealed class WalStream
         _heard = World.Time.Now;
         _arrived = from;
         Flushed = from;
+        Replayed = receiver.Replayed;
         _rule = (sender.Rule.Standbys, sender.Rule.Standbys, TimeSpan.Zero);
         Pid = sender.Server.History.NewPid();
         World.Time.After(LookEvery, Look);
@@ -43,6 +44,9 @@ internal sealed class WalStream
 
     /// <summary>What the walsender knows that its standby has on disk.</summary>
     public Lsn Flushed { get; private set; }
+
+    /// <summary>The replay position in the standby's last reply or keepalive.</summary>
+    public Lsn Replayed { get; private set; }
 
     /// <summary>It has caught up once.</summary>
     public bool IsStreaming { get; private set; }
@@ -152,7 +156,8 @@ internal sealed class WalStream
         _receiver.Receiver.Flush(limit);
         if (World.Network.Reaches(Here, There))
         {
-            _sender.Backends.Deliver(() => Answered(limit));
+            var replayed = _receiver.Replayed;
+            _sender.Backends.Deliver(() => Answered(limit, replayed));
         }
         else
         {
@@ -160,7 +165,7 @@ internal sealed class WalStream
         }
     }
 
-    private void Answered(Lsn limit)
+    private void Answered(Lsn limit, Lsn replayed)
     {
         if (!_senderOpen)
         {
@@ -169,6 +174,7 @@ internal sealed class WalStream
 
         _heard = World.Time.Now;
         Flushed = Lsn.Max(Flushed, limit);
+        Replayed = Lsn.Max(Replayed, replayed);
         IsStreaming = true;
         _sender.Senders.NoteFlushed(this);
         Nudge(_sender.Stop.Mode is not null);
@@ -186,6 +192,7 @@ internal sealed class WalStream
         if (_senderOpen && _receiverOpen && bothWays && !_sender.Backends.IsFrozen && !_receiver.Backends.IsFrozen)
         {
             _heard = World.Time.Now;
+            Replayed = Lsn.Min(Flushed, _receiver.Replayed);
         }
         else
         {

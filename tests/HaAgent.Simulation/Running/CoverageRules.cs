@@ -23,10 +23,18 @@ internal static class CoverageRules
         ("subscriber went on with another primary", 100),
         ("elections by synchronous standbys judged", 100),
         ("members agreed to a primary", 100),
+        ("gates judged", 1500),
+        ("DCS rollbacks under a healthy cluster", 8),
     ];
 
     /// <summary>Histories that may end with an operator's task: were there more, the checkers would excuse what they are there to find.</summary>
-    private static readonly (string Excuse, int AtMost)[] Excuses = [("the operator is needed", 40), ("replica needs a new copy", 120)];
+    private static readonly (string Excuse, int AtMost)[] Excuses =
+    [
+        ("the operator is needed", 40),
+        ("replica needs a new copy", 120),
+        (RecoveryOperator.Counted, 80),
+        ("blind spot", 250),
+    ];
 
     /// <returns>False when something was seen too rarely.</returns>
     public static bool Check(Campaign campaign, TextWriter to)

@@ -22,7 +22,7 @@ internal static class Deeds
         .. Each<Decision.ClearFailover>(SwitchoverTriedAlready),
         .. Each<Decision.CreateInitialize>(MayBootstrap),
         .. Each<Decision.EndSchedule>(ScheduledRestartDue, ScheduledRestartDropped),
-        .. Each<Decision.Exit>(RunningAsReplicaWithoutInitialize, End),
+        .. Each<Decision.Exit>(End),
         .. Each<Decision.Fence>(AuthorityRanOut, AnotherLeads, LeaderKeyGone, AuthorityNearlyRanOut, AdoptionNotConfirmed,
             GuardFired, NoGuard),
         .. Each<Decision.RaceForLease>(RequestedCandidate, Healthiest),
@@ -55,6 +55,9 @@ internal static class Deeds
         .. Each<JobSpec.Stop>(RewindNeeded, HandOverAwaitExit, ReinitBegins, EndStopReplica),
         .. Each<JobSpec.StopForHandOver>(HandingOver, EndStopPrimary),
         .. Each<JobSpec.StopForRestart>(RestartBegins),
+        .. Each<Decision.AskPeers>(GatePollsMembers),
+        .. Each<Decision.ReclaimLease>(ReclaimLock),
+        .. Each<Decision.Wait>(GateReadsWal, DataBehind, WalStillArrives, AwaitsReclaim),
     ];
 
     /// <summary>Histories do not reach them, or hardly: each is decided in a transcript, which a test demands.</summary>
@@ -66,7 +69,7 @@ internal static class Deeds
         .. Each<Decision.ClearFailover>(RequestNamesOtherLeader, RequestNamesSelf, RequestNoCandidate,
             RequestNeedsCandidateInPause, PrePromoteRefused, RequestStale),
         .. Each<Decision.DeleteInitialize>(ClaimVoid, BootstrapFailed),
-        .. Each<Decision.Exit>(SystemIdMismatch, BootstrapFailed, EndPaused),
+        .. Each<Decision.Exit>(SystemIdMismatch, BootstrapFailed, EndPaused, RunningAsReplicaWithoutInitialize),
         .. Each<Decision.Fence>(DirectoryEmptyWhileLeading, StartTimedOut, TimelineBehind),
         .. Each<Decision.RaceForLease>(NoLeaderPrimary),
         .. Each<Decision.ReleaseLease>(NoGuard, RewindNeeded, LeaderUnderRepair, DirectoryReplacedWhileLeading, DirectoryDamaged,
@@ -78,7 +81,12 @@ internal static class Deeds
         .. Each<JobSpec.Discard>(DirectoryUnfinished, BootstrapFailed),
         .. Each<JobSpec.StartPrimary>(HandOverNobody, HandOverBroken, HandOverCalledOff, RestartStarts),
         .. Each<JobSpec.StartReplica>(StartAsReadOnly, PauseRestartReplica),
-        .. Each<JobSpec.Stop>(DirectoryUnfinished, BootstrapFailed, RewindFailedDiscard, HandOverEndAtOnce),
+        .. Each<JobSpec.Stop>(DirectoryUnfinished, BootstrapFailed, HandOverEndAtOnce),
+        .. Each<Decision.ClearFailover>(RequestFromRollback),
+        .. Each<Decision.ReleaseLease>(DataBehind, AnotherIsPrimary, LockFromRollback),
+        .. Each<Decision.Wait>(DataUnverified, NewerHistoryKept, AnotherHasMoreWal),
+        .. Each<Decision.WriteConfig>(RepairConfig),
+        .. Each<JobSpec.StartReplica>(GateRecoversFirst),
     ];
 
     /// <summary>
@@ -100,6 +108,13 @@ internal static class Deeds
         .. Each<JobSpec.StartReplica>(StartAsStandbyLeader),
         .. Each<JobSpec.StopForDemotion>(NoPrimaryInStandbyCluster),
         .. Each<JobSpec.ReceiveRest>(RemoteMayHaveMore),
+        .. Each<JobSpec.Stop>(RewindFailedDiscard),
+
+        // Further objections of the write gate. Histories may reach them, but nothing demands it.
+        .. Each<Decision.Fence>(DataBehind),
+        .. Each<Decision.ReleaseLease>(DataUnverified, NewerTimelineKnown, AnotherHasMoreWal, BehindStatus,
+            NotElectable, WalStillArrives),
+        .. Each<Decision.Wait>(GatePollsMembers, NewerTimelineKnown, AnotherIsPrimary, ReclaimLock),
         .. Each<Decision.CancelJob>(PromotionCheckCancelsJob),
     ];
 

@@ -38,6 +38,9 @@ internal sealed class History
     private readonly List<(string What, Action End)> _lasting = [];
     private readonly Chance _chance;
     private readonly Watch _watch;
+    private readonly Backups _backups;
+    private readonly RecoveryOperator _operator;
+    private bool _isHealed;
 
     public History(ulong seed)
         : this(seed, ClusterPlan.Of(seed))
@@ -56,6 +59,8 @@ internal sealed class History
         Cluster = new(World, plan);
         _chance = World.Stream("fault targets");
         _watch = new(Cluster);
+        _backups = new(Cluster);
+        _operator = new(Cluster);
     }
 
     public SimWorld World { get; }
@@ -64,6 +69,12 @@ internal sealed class History
 
     public ImmutableArray<Violation> Violations => [.. Cluster.Violations.Found];
 
+    /// <summary>
+    /// Nothing has been wrong for a while, and the lease is long enough to outlast a restart of etcd.
+    /// </summary>
+    private bool IsCalm => World.Time.Now > _watch.NeedlessStops.CalmFrom && _lasting.Count == 0
+        && Cluster.IsHealthy && !_watch.Exceptions.IsLockUnreliable && !Cluster.Plan.HasShortTimes;
+
     private static TimeSpan Later(ClusterPlan plan) => plan.HasShortTimes ? Lowering : TimeSpan.Zero;
 
     /// <summary>Runs to the end, or to the first violation.</summary>
@@ -71,6 +82,11 @@ internal sealed class History
     {
         Cluster.Start();
         _watch.Start();
+        if (Faults.Faults.Any(fault => RollbackFaults.All.Contains(fault.Kind)))
+        {
+            _backups.Start(at: (Quiet / 2) + Later(Cluster.Plan));
+        }
+
         foreach (var (at, kind) in Faults.Faults)
         {
             World.Time.At(at, () => Begin(kind));
@@ -122,6 +138,11 @@ internal sealed class History
         var deadline = World.Time.Now + Recovery;
         while ((missing = _watch.Convergence.WhatIsMissing()) is not null && World.Time.Now < deadline)
         {
+            if (_operator.Act())
+            {
+                deadline = World.Time.Now + Recovery;
+            }
+
             if (!RunUntil(World.Time.Now + TimeSpan.FromSeconds(1)))
             {
                 return false;
@@ -155,14 +176,29 @@ internal sealed class History
 
     private void Begin(FaultKind kind)
     {
-        var scene = new FaultScene(Cluster, _chance, _watch.Exceptions, what => World.Count($"fault {what}"));
-        _watch.NeedlessStops.LastFaultAt = World.Time.Now;
+        var scene = new FaultScene(Cluster, _chance, _watch.Exceptions, what => World.Count($"fault {what}"))
+        {
+            Backups = _backups,
+            FollowUp = FollowUp,
+        };
+        var mustBeHarmless = kind.RollsBackDcs && IsCalm;
+        if (!mustBeHarmless)
+        {
+            _watch.NeedlessStops.LastFaultAt = World.Time.Now;
+        }
+
         if (kind.Begin(scene) is not { } fault)
         {
             return;
         }
 
         World.Journal.Write("FAULT", $"{kind.Name}: {fault.What}{(fault.Lasts > TimeSpan.Zero ? $" for {fault.Lasts.TotalSeconds:0.0} s" : "")}");
+        if (mustBeHarmless)
+        {
+            World.Count("DCS rollbacks under a healthy cluster");
+            return;
+        }
+
         if (fault.End is not { } end)
         {
             _watch.NeedlessStops.LastFaultAt = World.Time.Now + fault.Lasts;
@@ -172,6 +208,14 @@ internal sealed class History
         var lasting = (kind.Name, end);
         _lasting.Add(lasting);
         World.Time.After(fault.Lasts, () => End(lasting));
+    }
+
+    private void FollowUp(FaultKind kind)
+    {
+        if (!_isHealed)
+        {
+            Begin(kind);
+        }
     }
 
     private void End((string What, Action End) lasting)
@@ -186,6 +230,7 @@ internal sealed class History
 
     private void Heal()
     {
+        _isHealed = true;
         foreach (var lasting in _lasting.ToArray())
         {
             End(lasting);

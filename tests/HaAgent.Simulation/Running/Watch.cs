@@ -1,5 +1,6 @@
 using System.Text.Json;
 using HaAgent.Core.Node;
+using HaAgent.Core.Server;
 using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Etcd;
@@ -35,6 +36,11 @@ internal sealed class Watch
     private readonly Consents _consents;
     private readonly PromisesKept _promises;
     private readonly AgreedPrimaries _agreed;
+    private readonly ManualFailovers _failovers;
+    private readonly Contacts _contacts;
+    private readonly WriteGate _gate;
+    private readonly BlindSpots _blindSpots;
+    private readonly NewerHistory _newer;
     private readonly List<(string Node, TimeSpan At)> _raced = [];
     private readonly Dictionary<SimNode, TimeSpan> _promotedAt = [];
     private string? _lastLeader;
@@ -53,7 +59,8 @@ internal sealed class Watch
         _promotions = new(cluster, Exceptions, _promises);
         _destructive = new(cluster);
         _handOvers = new(cluster, Exceptions);
-        _synchronous = new(cluster, Exceptions);
+        _failovers = new(cluster);
+        _synchronous = new(cluster, Exceptions, _failovers);
         _races = new(cluster, Exceptions);
         _answers = new(cluster);
         _timelines = new(cluster);
@@ -63,6 +70,10 @@ internal sealed class Watch
         _callbacks = new(cluster);
         _consents = new(cluster);
         _agreed = new(cluster, Exceptions);
+        _contacts = new(cluster);
+        _gate = new(cluster, Exceptions, _contacts, _failovers, _races);
+        _blindSpots = new(cluster, Exceptions, _contacts, _synchronous);
+        _newer = new(cluster);
         Convergence = new(cluster);
         NeedlessStops = new(cluster);
     }
@@ -92,7 +103,7 @@ internal sealed class Watch
             }
         };
         _cluster.Etcd.KeyChanged += OnKeyChanged;
-        _cluster.Etcd.EndedByOthers += () => Exceptions.Excuse(TimeSpan.FromSeconds(_cluster.LongestTtl + 10));
+        _cluster.Etcd.EndedByOthers += Exceptions.Excuse;
         _cluster.Etcd.Faults.ReplyLost += lost => Count(lost.Applied ? "fault reply lost" : "reply lost, nothing applied");
         _cluster.Refused += _answers.Refused;
         _cluster.Turned += (node, status) => OnTurned(node, status.Decision.Reason.Id);
@@ -109,6 +120,7 @@ internal sealed class Watch
         }
 
         FollowServers(_cluster.Servers);
+        FollowRollbacks();
 
         _clients.Start();
     }
@@ -179,6 +191,39 @@ internal sealed class Watch
         };
     }
 
+    private void FollowRollbacks()
+    {
+        _clients.AboutToWrite += _contacts.Look;
+        _clients.AboutToWrite += _gate.Look;
+        _clients.AboutToWrite += _blindSpots.Look;
+        _cluster.Etcd.RollingBack += _ => Exceptions.NoteUnreliableLock();
+        _cluster.Etcd.RollingBack += _blindSpots.RollingBack;
+        _cluster.WholeDiskReverted += _blindSpots.WholeDiskReverted;
+        _cluster.Turned += (_, status) => _contacts.Turned(status);
+        _cluster.Turned += JudgeGate;
+        _cluster.Servers.BecameWritable += server => _gate.BecameWritable(Node(server));
+        _cluster.Servers.RewindBegun += (target, source) => _newer.Touched(target, source, "rewound");
+        _cluster.Servers.Discarded += JudgeDiscard;
+    }
+
+    private void JudgeGate(SimNode node, NodeStatus status)
+    {
+        if (status.Decision is Decision.StartJob { Job: JobSpec.StartPrimary or JobSpec.Promote } start)
+        {
+            _blindSpots.Decided(node);
+            _gate.Decided(node, status, isPromotion: start.Job is JobSpec.Promote);
+        }
+    }
+
+    private void JudgeDiscard(SimServer server, string reason)
+    {
+        if (reason is nameof(DiscardReason.DivergedTimelines) or nameof(DiscardReason.RewindFailed)
+            && _cluster.LeaderNode is { Server: { Run.IsInRecovery: false } leader })
+        {
+            _newer.Touched(server, leader, DestructiveSteps.Removed);
+        }
+    }
+
     private SimNode Node(SimServer server) =>
         _cluster.Find(server.Name) ?? throw new InvalidOperationException($"{server.Name} belongs to no node");
 
@@ -186,7 +231,7 @@ internal sealed class Watch
     {
         if (change.Path == SimCluster.Prefix + "sync")
         {
-            _synchronous.Written(change.After?.Value.ToStringUtf8());
+            _synchronous.Written(change.After?.Value.ToStringUtf8(), change.Cause.Kind);
         }
 
         if (change.Path != SimCluster.Prefix + "leader")
@@ -212,6 +257,8 @@ internal sealed class Watch
             return;
         }
 
+        _failovers.Granted();
+        _gate.Granted(holder);
         _oneWriter.Granted(holder);
         if (_cluster.Find(holder) is { } node && change.Cause.Kind == ChangeCause.Client)
         {

@@ -102,7 +102,10 @@ internal sealed partial class Player
                 ["no", "pg_rewind"] => _plan with { UsePgRewind = false },
                 ["nothing", "removed"] => _plan with { MayDiscard = false },
                 ["failsafe", "mode"] => _plan with { Failsafe = true },
+                ["synchronous"] => _plan with { SyncMode = "on" },
+                ["strict", "synchronous"] => _plan with { SyncMode = "on", IsStrict = true },
                 ["watchdogs"] => _plan with { WatchdogMargin = 5 },
+                ["login"] => _plan with { HasLogin = true },
                 ["check_timeline"] => _plan with { CheckTimeline = true },
                 ["etcd", "beside", "them"] => _plan with { EtcdApart = false },
                 ["empty"] => _plan, // nothing has run there yet

@@ -127,6 +127,7 @@ internal sealed partial class Player
     {
         server.KillEverything();
         server.Directory.SystemIdentifier = Cluster.Servers.NewSystemIdentifier();
+        server.Directory.CopyId = Cluster.Servers.NewCopyId();
         server.Write($"the data directory is that of system {server.Directory.SystemIdentifier} now");
         server.RaiseChanged();
     }

@@ -73,6 +73,8 @@ internal sealed partial class Player
             p.Listed(g[1].Value) is var listed && listed == $"streaming on timeline {g[2].Value}" ? null : $"it is listed as {listed}"),
         (@"the history tells where timeline (\d+) ended", (p, g) =>
             p.Cluster.Etcd.Find(SimCluster.Prefix + "history")?.Value is { } lines && lines.Contains($"[{g[1].Value},", StringComparison.Ordinal) ? null : "it does not"),
+        (@"(\w+) reports: (.+)", (p, g) => p.WhatIsNotReported(p.Node(g[1].Value), g[2].Value)),
+        (@"the key (\S+) contains (.+)", (p, g) => p.WhatTheKeyLacks(g[1].Value, g[2].Value)),
         (@"(\w+) is on timeline (\d+)", (p, g) => p.Timeline(g[1].Value) == Number(g[2].Value) ? null : $"it is on {p.Timeline(g[1].Value)}"),
     ];
 
@@ -91,6 +93,18 @@ internal sealed partial class Player
     private string? WhatTheLeaderLacks(SimNode node) => !_lastAck.TryGetValue(node.Server, out var ack) || Leader.Server.Contains(ack)
         ? null
         : $"{Leader} lacks {ack.Lsn}";
+
+    private string? WhatIsNotReported(SimNode node, string text)
+    {
+        var trouble = node.Agent?.Board.Latest?.Trouble ?? "nothing";
+        return trouble.Contains(text, StringComparison.Ordinal) ? null : $"at {World.Time.Now} it reports {trouble}";
+    }
+
+    private string? WhatTheKeyLacks(string key, string text)
+    {
+        var value = Cluster.Etcd.Find(SimCluster.Prefix + key)?.Value ?? "nothing";
+        return value.Contains(text, StringComparison.Ordinal) ? null : $"it holds {value}";
+    }
 
     /// <summary>By its member key.</summary>
     private string Listed(string name)

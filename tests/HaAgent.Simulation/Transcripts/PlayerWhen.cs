@@ -12,7 +12,7 @@ internal sealed partial class Player
 {
     private void When(string text)
     {
-        foreach (var (pattern, act) in Acts.Concat(ServerActs).Concat(RequestActs))
+        foreach (var (pattern, act) in Acts.Concat(ServerActs).Concat(RequestActs).Concat(RollbackActs))
         {
             if (Regex.Match(text, $"^{pattern}$") is { Success: true } match)
             {
@@ -82,8 +82,8 @@ internal sealed partial class Player
         (@"(.+), as soon as (\w+) decides (\w+)", (p, g) => p.Strike(p.Node(g[2].Value), g[3].Value, _ => p.When(g[1].Value))),
         (@"(.+), as soon as a reply to (\w+) is lost", (p, g) => p.OnLostReply(p.Node(g[2].Value), () => p.When(g[1].Value))),
 
-        (@"etcd is wiped and keeps its name", (p, _) => p.Excused(() => p.Cluster.Etcd.Faults.Wipe(keepsClusterId: true))),
-        (@"etcd is wiped", (p, _) => p.Excused(() => p.Cluster.Etcd.Faults.Wipe(keepsClusterId: false))),
+        (@"etcd is wiped and keeps its name", (p, _) => p.Cluster.Etcd.Faults.Wipe(keepsClusterId: true)),
+        (@"etcd is wiped", (p, _) => p.Cluster.Etcd.Faults.Wipe(keepsClusterId: false)),
         (@"etcd loses its quorum", (p, _) => p.Quorum(kill: true)),
         (@"etcd has its quorum back", (p, _) => p.Quorum(kill: false)),
         (@"etcd is restarted member by member", (p, _) => p.RollEtcd()),
@@ -94,9 +94,11 @@ internal sealed partial class Player
         (@"the reply to (\w+)'s next (\w+) is lost", (p, g) => p.Cluster.Etcd.Faults.LoseNextReply(p.Node(g[1].Value).Name, Request(g[2].Value))),
         (@"the answer to (\w+)'s next (\w+) is ([\d.]+) s late",
             (p, g) => p.Cluster.Etcd.Faults.DelayNextAnswer(p.Node(g[1].Value).Name, Request(g[2].Value), Seconds(g[3].Value))),
-        (@"the leader key is deleted by hand", (p, _) => p.Excused(() => p.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "leader"))),
+        (@"the leader key is deleted by hand",
+            (p, _) => p.EditLeaderKey(() => p.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "leader"))),
         (@"the leader key is put by hand for (\w+)",
-            (p, g) => p.Excused(() => p.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", p.Node(g[1].Value).Name))),
+            (p, g) => p.EditLeaderKey(
+                () => p.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", p.Node(g[1].Value).Name))),
 
         (@"an operator switches over", (p, _) => p.Cluster.Switchover(p.Leader, null)),
         (@"an operator switches over to (\w+)", (p, g) => p.Cluster.Switchover(p.Leader, p.Node(g[1].Value))),
@@ -238,8 +240,14 @@ internal sealed partial class Player
 
     private void Excused(Action act)
     {
-        Watch.Exceptions.Excuse(TimeSpan.FromSeconds(_plan.Ttl + 10));
+        Watch.Exceptions.Excuse();
         act();
+    }
+
+    private void EditLeaderKey(Action edit)
+    {
+        Watch.Exceptions.NoteLeaderKeyEdit();
+        edit();
     }
 
     /// <summary>At the next answer of etcd to this node that a fault has swallowed.</summary>

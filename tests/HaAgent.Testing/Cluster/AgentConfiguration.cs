@@ -46,6 +46,9 @@ public sealed record AgentConfiguration
 
     public const string Superuser = "postgres";
 
+    /// <summary>A libpq connection string for the replication user, without the password.</summary>
+    public string ReplicationConninfo => $"host={Address} port={PostgresPort} user=replicator";
+
     /// <summary>The document as text. JSON is YAML; every string is quoted, so nothing in it needs thought.</summary>
     public string Render()
     {

@@ -107,6 +107,18 @@ public sealed class AgentProcess : IAsyncDisposable
     /// <summary>The agent crashes; PostgreSQL goes on.</summary>
     public Task KillAgentAsync() => Agent.KillAsync();
 
+    /// <summary>Kills the agent and its lease guard together. Nothing is left to fence PostgreSQL.</summary>
+    public async Task KillAgentAndGuardAsync()
+    {
+        // The agent is suspended first, because it would replace the guard.
+        Agent.Send(Signal.Stop);
+        LinuxProcesses.KillAll(() => [.. LinuxProcesses.WorkingBelow(Folder).Where(IsGuard)]);
+        await Agent.KillAsync().ConfigureAwait(false);
+
+        bool IsGuard(LinuxProcess process) =>
+            process.Title.Contains($" guard {Configuration.RunFolder}/", StringComparison.Ordinal);
+    }
+
     /// <summary>PostgreSQL crashes, all of it at once; the agent goes on.</summary>
     public void KillPostgres() => LinuxProcesses.KillAll(PostgresProcesses);
 

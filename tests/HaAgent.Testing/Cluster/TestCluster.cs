@@ -258,7 +258,11 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Waits until every running agent has looked at the store again and decided, so many times. The store must answer.</summary>
     /// <remarks>An agent tells in whole seconds when it looked last: looks within one second count once.</remarks>
-    public Task WaitForCyclesAsync(int count, TimeSpan within) => Task.WhenAll(_nodes.Where(n => n.IsRunning).Select(node =>
+    public Task WaitForCyclesAsync(int count, TimeSpan within) =>
+        Task.WhenAll(_nodes.Where(n => n.IsRunning).Select(node => WaitForCyclesAsync(node, count, within)));
+
+    /// <summary>Waits until one agent has read the DCS and decided <paramref name="count"/> more times.</summary>
+    public static Task WaitForCyclesAsync(AgentProcess node, int count, TimeSpan within)
     {
         var looks = new HashSet<long>();
         return Eventually.HoldsAsync(
@@ -269,7 +273,7 @@ public sealed class TestCluster : IAsyncDisposable
                 looks.Add((long?)(await node.Rest.StatusAsync().ConfigureAwait(false))?["dcs_last_seen"] ?? looks.FirstOrDefault());
                 return looks.Count > count; // the first one was before
             });
-    }));
+    }
 
     /// <summary>
     /// Kills a host and revokes its lease at once. This saves waiting for the TTL in a test whose subject is not the

@@ -60,6 +60,13 @@ public sealed class WriterClient : IAsyncDisposable
             .ConfigureAwait(false);
     }
 
+    /// <summary>Waits until <paramref name="count"/> more rows are acknowledged.</summary>
+    public Task WaitForRowsAsync(int count, TimeSpan within)
+    {
+        var target = Acknowledged.Count + count;
+        return Eventually.HoldsAsync($"{count} more rows are acknowledged", within, () => Acknowledged.Count >= target);
+    }
+
     /// <summary>The longest time between two successive acknowledgements since <paramref name="since"/>, and when it began.</summary>
     public Interruption LongestInterruption(long since = 0)
     {

@@ -68,6 +68,30 @@ public sealed class WriterWitness : IAsyncDisposable
         return [.. found.Distinct().Take(10)];
     }
 
+    /// <summary>For how long two servers acknowledged writes at the same time.</summary>
+    /// <param name="writes">In the order of acknowledgement.</param>
+    /// <remarks>
+    /// A server counts as writable between two of its writes that are at most a second apart. This is a figure for
+    /// reports. <see cref="Violations"/> is stricter: it also finds a stale primary that follows its successor.
+    /// </remarks>
+    public static TimeSpan TimeWithTwoWriters(IReadOnlyList<WitnessedWrite> writes)
+    {
+        var edges = writes.GroupBy(write => write.Node)
+            .SelectMany(node => node.Zip(node.Skip(1), (a, b) => (From: a.AcknowledgedAt, To: b.AcknowledgedAt)))
+            .Where(period => Clock.GetElapsedTime(period.From, period.To) <= TimeSpan.FromSeconds(1))
+            .SelectMany(period => new[] { (At: period.From, Change: 1), (At: period.To, Change: -1) })
+            .OrderBy(edge => edge.At);
+        var (total, writers, previous) = (TimeSpan.Zero, 0, 0L);
+        foreach (var (at, change) in edges)
+        {
+            total += writers > 1 ? Clock.GetElapsedTime(previous, at) : TimeSpan.Zero;
+            writers += change;
+            previous = at;
+        }
+
+        return total;
+    }
+
     /// <summary>Ends the attempts; what was seen stays.</summary>
     public async Task StopAsync()
     {

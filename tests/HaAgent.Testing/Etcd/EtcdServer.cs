@@ -136,12 +136,35 @@ public sealed class EtcdServer : IAsyncDisposable
         Directory.Delete(Path.Combine(_folder, "data"), recursive: true);
     }
 
+    /// <summary>Kills the member and replaces its data with a snapshot. Does not start it.</summary>
+    internal async Task RestoreAsync(string snapshotFile)
+    {
+        // Restoring to another directory first keeps the outage short.
+        var (data, restored) = (Path.Combine(_folder, "data"), Path.Combine(_folder, "restored"));
+        string[] identity = ["--name", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls"];
+        var options = identity.SelectMany(option => _arguments.Skip(_arguments.IndexOf(option)).Take(2));
+
+        // etcd 3.6 has this command only in etcdutl, which 3.4 lacks.
+        var etcdutl = Path.Combine(Path.GetDirectoryName(InstalledPrograms.EtcdCtl)!, "etcdutl");
+        var result = await Command.RunAsync(
+            File.Exists(etcdutl) ? etcdutl : InstalledPrograms.EtcdCtl,
+            ["snapshot", "restore", snapshotFile, "--data-dir", restored, .. options],
+            Patience,
+            unprivileged: true).ConfigureAwait(false);
+        result.OrThrow();
+        await WipeAsync().ConfigureAwait(false);
+        Directory.Move(restored, data);
+    }
+
     /// <summary>SIGSTOP: it accepts connections and answers nothing.</summary>
     public void Freeze()
     {
         Running.Freeze();
         IsFrozen = true;
     }
+
+    /// <summary>Changes the cluster token, so that the next restore or wipe creates a new cluster ID.</summary>
+    public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 
     /// <summary>SIGCONT.</summary>
     public void Thaw()

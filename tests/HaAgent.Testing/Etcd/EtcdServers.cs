@@ -1,3 +1,5 @@
+using HaAgent.Testing.Processes;
+
 namespace HaAgent.Testing.Etcd;
 
 /// <summary>A real etcd of one or three members on free ports, for the length of a test.</summary>
@@ -54,6 +56,30 @@ public sealed class EtcdServers : IAsyncDisposable
 
     /// <summary>All members stop at once, as when the store's network is gone; <see cref="StartAll"/> brings them back.</summary>
     public Task KillAllAsync() => Task.WhenAll(Members.Select(member => member.KillAsync()));
+
+    /// <summary>Saves all keys and leases with <c>etcdctl snapshot save</c>.</summary>
+    public async Task SaveSnapshotAsync(string file)
+    {
+        await EtcdCtl.RunAsync(Answering().Endpoint, "snapshot", "save", file).ConfigureAwait(false);
+        ServiceUser.Own(file);
+    }
+
+    /// <summary>Restarts all members from a snapshot, on the same ports, and waits until they have a leader.</summary>
+    /// <remarks>The revision goes back, the cluster id stays, and each lease begins again with its full TTL.</remarks>
+    public async Task RestoreSnapshotAsync(string file)
+    {
+        await Task.WhenAll(Members.Select(member => member.RestoreAsync(file))).ConfigureAwait(false);
+        StartAll();
+        await WaitUntilHealthyAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Restarts all members without data, on the same ports, and waits until they have a leader.</summary>
+    public async Task WipeAsync()
+    {
+        await Task.WhenAll(Members.Select(member => member.WipeAsync())).ConfigureAwait(false);
+        StartAll();
+        await WaitUntilHealthyAsync().ConfigureAwait(false);
+    }
 
     /// <summary>The member that leads the store's own consensus.</summary>
     public async Task<EtcdServer> LeaderAsync()

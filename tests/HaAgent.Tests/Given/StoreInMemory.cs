@@ -89,6 +89,9 @@ internal sealed class StoreInMemory : IDcs
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) => throw NotAsked();
 
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
+        throw NotAsked();
+
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) => throw NotAsked();
 
     public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => throw NotAsked();

@@ -26,7 +26,7 @@ public class Documents
             + "\"pending_restart_reason\": {\"wal_level\": {\"old_value\": \"replica\", \"new_value\": \"logical\"}}, "
             + "\"patroni\": {\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}, "
             + "\"haagent\": {\"version\": \"0.0.0\", \"rule\": \"P90\", \"reason\": \"no action. I am (n1), the leader with the lock\", "
-            + $"\"process\": \"{StatusDocument.ProcessId}\"}}}}",
+            + $"\"process\": \"{StatusDocument.ProcessId}\", \"cluster_timeline\": 0}}}}",
             (await api.AskAsync("GET", "/")).Body);
     }
 

@@ -123,15 +123,23 @@ public sealed class Peer_answers_under_TLS : IDisposable
         await using var api = await StartAsync(ClientVerification.Required, _files);
         using var peers = Peers.Patient(Own());
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
-        Assert.Equal(ApiAnswer.ThisProcess, await peers.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop)); // it is this very process
-        Assert.Equal(ApiAnswer.Refused, await peers.IdentifyAsync(new($"https://127.0.0.1:{Ports.Lease()}/patroni"), patience, stop));
+        Assert.Equal(
+            ApiAnswer.ThisProcess, // it is this very process
+            await peers.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
+        Assert.Equal(
+            ApiAnswer.Refused,
+            await peers.IdentifyAsync(new($"https://127.0.0.1:{Ports.Lease()}/patroni"), patience, stop));
 
         await using var stranger = await StartAsync(ClientVerification.None, TestCertificates.Create(Path.Combine(_folder.Path, "foreign")));
-        Assert.Equal(ApiAnswer.Unidentified, await peers.IdentifyAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop));
+        Assert.Equal(
+            ApiAnswer.Unidentified,
+            await peers.IdentifyAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop));
 
         // A namesake that refuses this host's certificate is there all the same.
         using var unarmed = Peers.Patient();
-        Assert.Equal(ApiAnswer.Unidentified, await unarmed.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
+        Assert.Equal(
+            ApiAnswer.Unidentified,
+            await unarmed.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
     }
 
     /// <summary>A proxy in front of a host that is gone. What it accepts says nothing of who is behind it.</summary>

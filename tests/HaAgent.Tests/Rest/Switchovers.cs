@@ -23,7 +23,8 @@ public class Switchovers
     [InlineData("switchover", false, "{\"leader\":\"a\",\"candidate\":\"a\"}", 400, "Switchover target and source are the same")]
     [InlineData("switchover", false, "{\"leader\":\"a\",\"member\":\"a\",\"scheduled_at\":\"2099-01-01T00:00Z\"}", 400, "Switchover target and source are the same")]
     [InlineData("switchover", false, "{\"leader\":null,\"candidate\":\"b\"}", 400, "Switchover could be performed only from a specific leader")]
-    [InlineData("switchover", false, "{\"leader\":\"a\",\"allow_slot_loss\":\"no\"}", 400, "allow_slot_loss must be true or false, not \"no\"")]
+    [InlineData("switchover", false, "{\"leader\":\"a\",\"allow_slot_loss\":\"no\"}", 400,
+        "allow_slot_loss must be true or false, not \"no\"")]
     public void Are_refused_by_what_the_body_says(string action, bool paused, string body, int code, string text)
     {
         var judged = SwitchoverBody.Parse(action == "failover", JsonDocument.Parse(body).RootElement, paused, Now);

@@ -11,7 +11,14 @@ public static class StatusRecordWriter
     /// <param name="optime">Last known WAL position of the leader; must be known.</param>
     /// <param name="slots">In the order the server lists them, the leader's own name last. Empty: the field is left out.</param>
     /// <param name="retainSlots">Sorted here. Empty: the field is left out.</param>
-    public static string Write(Lsn optime, IEnumerable<KeyValuePair<string, Lsn>> slots, IEnumerable<string> retainSlots)
+    /// <param name="timeline">The primary's timeline. Unknown: the field <c>haagent</c> is left out.</param>
+    /// <param name="flushed">By member name: the highest LSN on that timeline that the member has flushed.</param>
+    public static string Write(
+        Lsn optime,
+        IEnumerable<KeyValuePair<string, Lsn>> slots,
+        IEnumerable<string> retainSlots,
+        Timeline timeline = default,
+        IEnumerable<KeyValuePair<string, Lsn>>? flushed = null)
     {
         var record = new JsonObject { ["optime"] = optime.Value };
         var positions = new JsonObject();
@@ -36,6 +43,13 @@ public static class StatusRecordWriter
             record["retain_slots"] = retained;
         }
 
+        if (timeline.IsKnown)
+        {
+            var members = (flushed ?? []).OrderBy(member => member.Key, StringComparer.Ordinal)
+                .Select(member => KeyValuePair.Create(member.Key, (JsonNode?)member.Value.Value));
+            record["haagent"] = new JsonObject { ["timeline"] = timeline.Value, ["flushed"] = new JsonObject(members) };
+        }
+
         return JsonText.Compact(record);
     }
 
@@ -46,7 +60,7 @@ public static class StatusRecordWriter
         var record = new JsonObject { ["optime"] = optime.Value };
         if (ReadObject(stored) is { } old)
         {
-            foreach (var field in (ReadOnlySpan<string>)["slots", "retain_slots"])
+            foreach (var field in (ReadOnlySpan<string>)["slots", "retain_slots", "haagent"])
             {
                 if (old[field] is { } kept)
                 {

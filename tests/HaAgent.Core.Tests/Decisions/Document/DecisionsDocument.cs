@@ -31,6 +31,7 @@ internal sealed class DecisionsDocument(RuleSource source, IEnumerable<Example> 
         [typeof(Decision.RaceForLease)] = "Takes the leader key, if nobody holds it",
         [typeof(Decision.TakeLease)] = "Puts the first leader key",
         [typeof(Decision.ReleaseLease)] = "Gives the leader key away",
+        [typeof(Decision.ReclaimLease)] = "Overwrites the leader key with this node's name",
         [typeof(Decision.AskPeers)] = "Asks other members where they are",
         [typeof(Decision.AskConsent)] = "Asks every member whether this primary may go on without the store",
         [typeof(Decision.Fence)] = "Fences: ends writing here, whatever it costs",

@@ -19,6 +19,7 @@ public class Every_rule
         .. Examples_of_a_replica.All,
         .. LogicalSlotExamples.All,
         .. Examples_of_a_standby_cluster.All,
+        .. WriteGateExamples.All,
     ];
 
     /// <summary>Once one of these is read, nothing below it is.</summary>

@@ -96,10 +96,11 @@ internal static class Examples_of_a_primary_and_of_pause
             Given.Primary().Paused().LeadBy("b")),
         Of<Decision.ReserveTimeline>(ReasonId.TimelineReserved,
             "Under pause the requested candidate holds the key, and the store does not know yet which number its timeline will have", // S7
-            Given.Replica().Paused().Requested("", "b").LeadBy("b").WithLease(TimeSpan.Zero)),
+            Given.Replica().Paused().Requested("", "b").LeadBy("b").WithLease(TimeSpan.Zero).Polled()),
         Of<JobSpec.Promote>(ReasonId.PromoteWonTheLease,
             "Under pause the requested candidate holds the key, and a timeline is reserved: it is promoted",
-            Given.Replica().Paused().Requested("", "b").LeadBy("b").WithLease(TimeSpan.Zero).WithReservedTimeline()),
+            Given.Replica().Paused().Requested("", "b").LeadBy("b").WithLease(TimeSpan.Zero).Polled()
+                .WithReservedTimeline()),
         Of<Decision.ClearFailover>(ReasonId.PrePromoteRefused,
             "Under pause the pre_promote script of the requested candidate has refused: the request is at its end",
             Candidate().State(s => s.With(new() { Promotion = PromotionStep.Refused }))),
@@ -108,10 +109,11 @@ internal static class Examples_of_a_primary_and_of_pause
             Candidate().State(s => s.With(new() { Promotion = PromotionStep.CalledOff }))),
         Of<Decision.Wait>(ReasonId.TooLateToBegin,
             "Under pause the requested candidate's lease has no time left for a promotion",
-            Candidate().WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) }))),
+            Candidate().Polled().WithLease(TimeSpan.FromSeconds(25))
+                .State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) }))),
         Of<JobSpec.PrePromote>(ReasonId.PrePromoteAsked,
             "Under pause the requested candidate holds the key and there is a pre_promote script: it is asked first",
-            Candidate()),
+            Candidate().Polled()),
         Of<Decision.Wait>(ReasonId.PauseWaitingToPromote,
             "Under pause the requested candidate's promotion was issued and is not seen yet",
             Given.Replica().Paused().Requested("", "b").LeadBy("b").WithLease(TimeSpan.Zero)

@@ -10,7 +10,10 @@ internal static class Examples_of_a_server_that_is_not_up
 {
     private static readonly DataDirectory.Initialized Crashed = new(
         Given.SystemId, ControlState.InProduction, new(new(1), Given.Here),
-        HasStandbySignal: false, HasBackupLabel: false, Unfinished: false);
+        HasStandbySignal: false, HasBackupLabel: false, Unfinished: false)
+    {
+        WalEnd = new(new(1), Given.Here),
+    };
 
     private static Given CrashedLeader() => Given.Stopped("a").Directory(Crashed).WithLease(TimeSpan.Zero);
 
@@ -53,7 +56,7 @@ internal static class Examples_of_a_server_that_is_not_up
             CrashedLeader().WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) }))),
         Of<JobSpec.StartPrimary>(ReasonId.CrashRestart,
             "The leader's server crashed: it starts again as primary within its lease",
-            CrashedLeader()),
+            CrashedLeader().Polled()),
         Of<JobSpec.StartPrimary>(ReasonId.CrashRestart,
             "The leader's server crashed, it is to yield, and nobody can take over: it starts again",
             CrashedLeaderToldToYield().SaysNothing("b").SaysNothing("c")),

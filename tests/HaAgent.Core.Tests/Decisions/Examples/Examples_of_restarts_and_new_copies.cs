@@ -25,10 +25,11 @@ internal static class Examples_of_restarts_and_new_copies
             Restarting(Given.Primary(), asPrimary: true, stopped: false)),
         Of<JobSpec.StartPrimary>(ReasonId.RestartStarts,
             "Under pause the leader was stopped for a restart",
-            Restarting(DownUnderPause(TimeSpan.Zero), asPrimary: true)),
+            Restarting(DownUnderPause(TimeSpan.Zero), asPrimary: true).Polled()),
         Of<JobSpec.StartPrimary>(ReasonId.RestartStarts,
             "Under pause the leader was stopped for a restart, and no guard runs: a pause needs none",
-            Restarting(DownUnderPause(TimeSpan.Zero), asPrimary: true).Guard(g => g with { MissingSince = Given.Now - TimeSpan.FromMinutes(1) })),
+            Restarting(DownUnderPause(TimeSpan.Zero), asPrimary: true).Polled()
+                .Guard(g => g with { MissingSince = Given.Now - TimeSpan.FromMinutes(1) })),
         Of<Decision.Wait>(ReasonId.TooLateToBegin,
             "Under pause the leader was stopped for a restart, and its lease is about to end",
             Restarting(DownUnderPause(TimeSpan.FromSeconds(27)), asPrimary: true).State(s => s.With(new() { StoreRequest = StoreRequest.None }))),

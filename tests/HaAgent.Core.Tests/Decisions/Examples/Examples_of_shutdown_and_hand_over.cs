@@ -56,10 +56,15 @@ internal static class Examples_of_shutdown_and_hand_over
             Given.Stopped("a").WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken), RenewAt = Given.Now + Patience }))),
         Of<JobSpec.StartPrimary>(ReasonId.HandOverBroken,
             "PostgreSQL hung in its stop for a switchover and was ended: it starts again as primary",
-            Given.Stopped("a").WithLease(TimeSpan.Zero).State(s => s.With(new() { Operation = new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken) }))),
+            Given.Stopped("a").WithLease(TimeSpan.Zero).Polled().State(s => s.With(new()
+            {
+                Operation = new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken),
+            }))),
         Of<JobSpec.StartPrimary>(ReasonId.HandOverCalledOff,
             "The cluster is paused when the old primary is down and anybody was to take over: nobody would, so it starts again",
-            HandingOver(Given.Stopped("a").Paused()).Says("b", Final.Value).State(s => s.With(new() { Operation = (Switchover)s.Operation! with { Candidate = default } }))),
+            HandingOver(Given.Stopped("a").Paused()).Says("b", Final.Value).Polled()
+                .Directory(Given.Stopped().Build().Directory()! with { WalEnd = new(new(1), Final) })
+                .State(s => s.With(new() { Operation = (Switchover)s.Operation! with { Candidate = default } }))),
     ];
 
     /// <summary>The candidate b is asked, and who else says something is not listened to.</summary>
@@ -106,7 +111,7 @@ internal static class Examples_of_shutdown_and_hand_over
             HandingOver(Given.Primary(), downFor: Patience).SaysNothing("b")),
         Of<JobSpec.StartPrimary>(ReasonId.HandOverNobody,
             "Nobody confirmed in time: the old primary starts again under the key it still holds",
-            HandingOver(Given.Stopped("a"), downFor: Patience).SaysNothing("b")),
+            HandingOver(Given.Stopped("a"), downFor: Patience).SaysNothing("b").Polled()),
         Of<Decision.AskPeers>(ReasonId.HandOverAsk,
             "The old primary is down: the candidate is asked whether it has everything",
             HandingOver(Given.Stopped("a"))),
@@ -134,7 +139,7 @@ internal static class Examples_of_shutdown_and_hand_over
                 .State(s => s.With(new() { Operation = ((Switchover)s.Operation!).StreamedTo([new("b")]) }))),
         Of<JobSpec.StartPrimary>(ReasonId.HandOverNobody,
             "Told to end under pause, in the middle of a switchover that nobody confirmed in time: PostgreSQL runs as primary again before the agent ends",
-            Told(HandingOver(Given.Stopped("a").Paused(), downFor: Patience).SaysNothing("b"))),
+            Told(HandingOver(Given.Stopped("a").Paused(), downFor: Patience).SaysNothing("b").Polled())),
     ];
 
     private static readonly Example[] HandOverBesideAJob =

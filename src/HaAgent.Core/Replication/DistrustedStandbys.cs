@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Replication;
+
+/// <summary>
+/// The names that a primary must not count as synchronous standbys. Names are compared ignoring case.
+/// </summary>
+public sealed record DistrustedStandbys
+{
+    private static readonly StringComparer Comparer = StringComparer.OrdinalIgnoreCase;
+
+    public static DistrustedStandbys None { get; } = new();
+
+    public ImmutableHashSet<string> Names { get; private init; } = ImmutableHashSet.Create<string>(Comparer);
+
+    /// <summary>Describes a connection that uses a member's name and is not trusted; null if there is none.</summary>
+    public string? Problem { get; private init; }
+
+    /// <summary>Since when a connection streams under the name of a member whose own record denies that.</summary>
+    private ImmutableDictionary<string, Instant> DeniedSince { get; init; } =
+        ImmutableDictionary.Create<string, Instant>(Comparer);
+
+    /// <param name="names">The names to check: the other members and the synchronous standbys.</param>
+    internal DistrustedStandbys After(
+        SqlReading.Answered sql, IEnumerable<string> names, ImmutableArray<Member> members, HaSettings settings)
+    {
+        var next = None with { Names = None.Names.Union(members.Where(StandbyTrust.HasOtherData).Select(NameOf)) };
+        foreach (var name in names.Distinct(Comparer))
+        {
+            var problem = StandbyTrust.Mismatch(sql, name, settings.UseSlots);
+            if (problem is null && IsDenied(sql, name, members))
+            {
+                // A member publishes its state once in each loop_wait, so its record may merely be late.
+                var since = DeniedSince.GetValueOrDefault(name, sql.AskedAt);
+                next = next with { DeniedSince = next.DeniedSince.SetItem(name, since) };
+                problem = sql.AskedAt < since + settings.LoopWait + settings.RetryTimeout
+                    ? null
+                    : $"a replication connection uses the application_name {name}, but that member is not streaming";
+            }
+
+            if (problem is not null)
+            {
+                next = next with { Names = next.Names.Add(name), Problem = next.Problem ?? problem };
+            }
+        }
+
+        return next;
+    }
+
+    private static bool IsDenied(SqlReading.Answered sql, string name, ImmutableArray<Member> members) =>
+        !StandbyTrust.SendersNamed(sql, name).IsEmpty
+        && members.Any(member => Comparer.Equals(NameOf(member), name) && StandbyTrust.DeniesStreaming(member));
+
+    private static string NameOf(Member member) => member.Name.Value;
+}

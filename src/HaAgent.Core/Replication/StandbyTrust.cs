@@ -1,0 +1,61 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Replication;
+
+/// <summary>
+/// Decides whether an acknowledgement under a member's name proves that the member has the commit. PostgreSQL matches
+/// synchronous standbys by <c>application_name</c> alone, which any replication client can choose.
+/// </summary>
+internal static class StandbyTrust
+{
+    /// <summary>The WAL senders that can acknowledge a commit under this name.</summary>
+    /// <remarks><c>SyncRepGetCandidateStandbys</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
+    public static ImmutableArray<WalSender> SendersNamed(SqlReading.Answered sql, string name) =>
+        sql.WalSenders.RemoveAll(sender => sender is not { State: "streaming", Flushed.IsKnown: true }
+            || !string.Equals(sender.ApplicationName, name, StringComparison.OrdinalIgnoreCase));
+
+    /// <summary>Checks the replication connections that use a member's name.</summary>
+    /// <returns>A sentence for the operator; null if there is no connection, or if it is the member's own.</returns>
+    public static string? Mismatch(SqlReading.Answered sql, string name, bool useSlots)
+    {
+        var senders = SendersNamed(sql, name);
+        if (senders.Length > 1)
+        {
+            var addresses = string.Join(", ", senders.Select(Address).Order(StringComparer.Ordinal));
+            return $"{senders.Length} replication connections (from {addresses}) use the application_name {name}";
+        }
+
+        if (senders is not [var sender])
+        {
+            return null;
+        }
+
+        var connection = $"the replication connection from {Address(sender)} with the application_name {name}";
+        if (!sender.Replayed.IsKnown)
+        {
+            return $"{connection} does not replay WAL, so it is not that member";
+        }
+
+        var slot = new NodeName(name).SlotName();
+        return useSlots && sender.Slot != slot && sql.Slots.Any(present => present.Name == slot)
+            ? $"{connection} does not use the member's replication slot {slot}"
+            : null;
+    }
+
+    /// <summary>Whether the member's own record contradicts a connection under its name.</summary>
+    /// <remarks>Older versions of Patroni publish no replication state.</remarks>
+    public static bool DeniesStreaming(Member member) =>
+        member is { State: "stopped" or "crashed" or "start failed" }
+            or { CanKeepShortTimes: true, IsRunning: true, Position.IsKnown: true, ReplicationState: not "streaming" };
+
+    /// <summary>
+    /// The member's data directory is being replaced, or may lack commits that were acknowledged for it.
+    /// </summary>
+    public static bool HasOtherData(Member member) =>
+        member.IsDataUnverified || member.State == Wire.StateText(PostgresState.CreatingReplica);
+
+    private static string Address(WalSender sender) => sender.ClientAddress ?? "a local socket";
+}

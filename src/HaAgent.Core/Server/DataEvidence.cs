@@ -1,0 +1,71 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>Compares the local data directory with the WAL that this node is known to have had.</summary>
+/// <remarks>docs/adr/0027-write-gate.md.</remarks>
+public sealed record DataEvidence
+{
+    /// <summary>What the node saves. It is empty until the agent has seen a data directory and the DCS.</summary>
+    public NodeRecord Record { get; private init; } = new();
+
+    /// <summary>The end of the local WAL if that is before <see cref="NodeRecord.Reached"/>; otherwise null.</summary>
+    public WalPosition? BehindAt { get; private init; }
+
+    /// <summary>When the DCS last raised <see cref="NodeRecord.Reached"/>. An older probe proves nothing.</summary>
+    private Instant RaisedAt { get; init; }
+
+    internal static DataEvidence From(NodeRecord record) => new() { Record = record };
+
+    internal DataEvidence With(NodeRecord record) => this with { Record = record };
+
+    /// <summary>Notes which copy of the data is in the data directory.</summary>
+    internal DataEvidence WithCopy(string copyId)
+    {
+        if (copyId.Length == 0 || copyId == Record.CopyId)
+        {
+            return this;
+        }
+
+        // An operator who replaces newer history has given it up, so the new copy need not reach it.
+        var kept = Record.HasNewerHistory ? With(Record with { ClusterTimeline = default }).WithoutPosition() : this;
+        return kept.With(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
+    }
+
+    /// <summary>Notes a position that the leader has seen this node flush.</summary>
+    internal DataEvidence WithReportedPosition(WalPosition flushed, Instant at)
+    {
+        var reached = WalPosition.Max(Record.Reached, flushed);
+        return reached == Record.Reached ? this : With(Record with { Reached = reached }) with { RaisedAt = at };
+    }
+
+    /// <summary>Compares the end of the local WAL with the record.</summary>
+    /// <param name="measuredAt">When the end was read; null if the server may have more WAL than that.</param>
+    /// <param name="durable">
+    /// The part of the local WAL that survives a power loss; unknown if none is certain to.
+    /// </param>
+    internal DataEvidence WithWalEnd(WalPosition end, Instant? measuredAt, Lsn durable)
+    {
+        if (!end.Lsn.IsKnown || !end.Timeline.IsKnown)
+        {
+            return this;
+        }
+
+        // A newer timeline was begun by a later leader, and has replaced whatever is missing.
+        if (end.Timeline > Record.Reached.Timeline || end.Lsn >= Record.Reached.Lsn)
+        {
+            var reached = durable.IsRecordEnd
+                ? WalPosition.Max(Record.Reached, end with { Lsn = durable })
+                : Record.Reached;
+            return With(Record with { Reached = reached }) with { BehindAt = null };
+        }
+
+        var isProven = BehindAt is not null || measuredAt >= RaisedAt;
+        return isProven ? With(Record with { IsUnverified = true }) with { BehindAt = end } : this;
+    }
+
+    /// <summary>The recorded position is on a timeline that the cluster has abandoned.</summary>
+    internal DataEvidence WithoutPosition() => With(Record with { Reached = default }) with { BehindAt = null };
+
+    internal DataEvidence Rewound() => With(Record with { IsUnverified = true }).WithoutPosition();
+}

@@ -1,0 +1,125 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Pump;
+using HaAgent.Core.Server;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Upkeep;
+
+/// <summary>
+/// Saves the <see cref="NodeRecord"/>, and logs when the DCS or the data directory is found to have gone back. It works
+/// beside the other upkeep, so that a slow disk cannot delay the member's session.
+/// </summary>
+internal sealed partial class NodeRecordKeeper(
+    INodeRecordFile file, LiveNode node, Background background, TimeProvider clock, ILogger logger)
+{
+    private static readonly TimeSpan FinalSaveTimeout = TimeSpan.FromSeconds(1);
+
+    private NodeRecord _saved = new();
+    private Task _saving = Task.CompletedTask;
+    private Instant _nextSave;
+    private string _lastError = "";
+    private DcsRollback? _rollback;
+    private bool _wasBehind;
+    private bool _hadNewerHistory;
+
+    public void Load()
+    {
+        if (file.Read() is { } record)
+        {
+            _saved = record;
+            node.Apply(new RecordLoaded(record));
+        }
+    }
+
+    /// <summary>Call with each new view.</summary>
+    public void Follow(NodeView v)
+    {
+        LogChanges(v);
+        var record = v.State.Data.Record;
+        if (record != _saved && _saving.IsCompleted && (v.At >= _nextSave || IsUrgent(v, record)))
+        {
+            _nextSave = v.At + (v.Settings.LoopWait / 2);
+            background.Run(_saving = SaveAsync(record));
+        }
+    }
+
+    /// <summary>Saves the last changes before the agent exits.</summary>
+    public async Task FlushAsync()
+    {
+        var timeout = Task.Delay(FinalSaveTimeout, clock);
+        if (await Task.WhenAny(_saving, timeout) != timeout && node.State.Data.Record != _saved)
+        {
+            await Task.WhenAny(SaveAsync(node.State.Data.Record), timeout);
+        }
+    }
+
+    /// <summary>Positions change with every commit and can wait. Anything else is saved at once.</summary>
+    private bool IsUrgent(NodeView v, NodeRecord record) =>
+        _lastError.Length == 0
+        && (!v.Running() || record with { Reached = _saved.Reached, Dcs = _saved.Dcs } != _saved);
+
+    private async Task SaveAsync(NodeRecord record)
+    {
+        var result = await file.SaveAsync(record, CancellationToken.None);
+        if (result.Done)
+        {
+            _saved = record;
+        }
+        else if (result.Detail != _lastError)
+        {
+            NotSaved(logger, result.Detail);
+        }
+
+        _lastError = result.Detail;
+    }
+
+    private void LogChanges(NodeView v)
+    {
+        var (rollback, data) = (v.State.Store.Rollback, v.State.Data);
+        if (rollback is not null && _rollback is null)
+        {
+            DcsWentBack(logger, rollback.Evidence);
+        }
+        else if (rollback is null && _rollback is not null && v.Cluster is { Leader.Name: var leader })
+        {
+            DcsRepaired(logger, leader);
+        }
+
+        if (data.BehindAt is { } end && !_wasBehind)
+        {
+            DataWentBack(logger, end.Lsn, end.Timeline, data.Record.Reached.Lsn, data.Record.Reached.Timeline);
+        }
+
+        if (data.Record.HasNewerHistory && !_hadNewerHistory)
+        {
+            NewerHistory(logger);
+        }
+
+        (_rollback, _wasBehind, _hadNewerHistory) = (rollback, data.BehindAt is not null, data.Record.HasNewerHistory);
+    }
+
+    [LoggerMessage(EventId = 2100, Level = LogLevel.Warning,
+        Message = "Detected that the DCS went back in time (restored, wiped or replaced): {Evidence}")]
+    private static partial void DcsWentBack(ILogger logger, string evidence);
+
+    [LoggerMessage(EventId = 2101, Level = LogLevel.Information, Message = "The leader {Leader} has repaired the DCS")]
+    private static partial void DcsRepaired(ILogger logger, NodeName leader);
+
+    [LoggerMessage(EventId = 2102, Level = LogLevel.Warning,
+        Message = "The local WAL ends at {End} on timeline {Timeline}, but this node had reached {Reached} on timeline "
+            + "{ReachedTimeline}. It cannot lead until it has caught up, unless it is named in a manual failover")]
+    private static partial void DataWentBack(
+        ILogger logger, Lsn end, Timeline timeline, Lsn reached, Timeline reachedTimeline);
+
+    [LoggerMessage(EventId = 2103, Level = LogLevel.Error,
+        Message = "The local history may be newer than the leader's, and may hold commits that the leader lacks. It is "
+            + "neither rewound nor removed. Save the data that you need, then run \"haagentctl reinit\"")]
+    private static partial void NewerHistory(ILogger logger);
+
+    [LoggerMessage(EventId = 2104, Level = LogLevel.Warning,
+        Message =
+            "The node record cannot be saved, so a later restore of the data directory may go unnoticed: {Detail}")]
+    private static partial void NotSaved(ILogger logger, string detail);
+}

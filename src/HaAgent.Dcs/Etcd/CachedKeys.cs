@@ -1,0 +1,22 @@
+using System.Collections.Immutable;
+using HaAgent.Dcs.Records;
+
+namespace HaAgent.Dcs.Etcd;
+
+/// <summary>The content of the <see cref="KeyCache"/> at the moment when a linearizable read is sent.</summary>
+/// <param name="Revision">The newest revision in the cache.</param>
+internal sealed record CachedKeys(long Epoch, long Revision, ImmutableArray<StoredKey> Keys)
+{
+    /// <summary>Whether the answer to that read proves that etcd has lost data.</summary>
+    /// <remarks>
+    /// The global revision is not enough: <c>--bump-revision</c> and other users of a restored etcd raise it. A missing
+    /// key proves nothing, because it may have been deleted.
+    /// </remarks>
+    public bool IsNewerThan(KeysRead read) =>
+        read.Header.Revision < Revision
+        || Keys.Any(cached => read.Find(cached.Name) is { } key && WentBack(cached, key));
+
+    private static bool WentBack(StoredKey cached, StoredKey read) => read.ModRevision == cached.ModRevision
+        ? read != cached
+        : read.ModRevision < cached.ModRevision || read.CreateRevision < cached.CreateRevision;
+}

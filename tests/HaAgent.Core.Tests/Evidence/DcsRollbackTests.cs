@@ -1,0 +1,120 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Node;
+
+namespace HaAgent.Core.Tests.Evidence;
+
+public class DcsRollbackTests
+{
+    private static readonly Dictionary<string, Func<ClusterState, ClusterState>> Rollbacks = new()
+    {
+        ["wiped"] = Wiped,
+        ["lower revision"] = c => c with { Mark = c.Mark with { Revision = 90 } },
+        ["another cluster ID"] = c => c with { Mark = new(ClusterId: 8, Revision: 200) },
+        ["lower Raft term"] = c => c with { Epoch = 1 },
+        ["older leader key"] = c => c with { Leader = new(new("c"), new(5), 66, 5) },
+    };
+
+    public static TheoryData<string> Kinds => [.. Rollbacks.Keys];
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void PrimaryReclaimsTheLock_WithinItsOldLease(string kind)
+    {
+        var node = new ObservedNode(Given.Primary());
+        var deadline = node.View.Authority.GuardAt;
+
+        Assert.IsType<Decision.ReclaimLease>(node.WithDcs(Rollbacks[kind]).Decision);
+        Assert.Equal(deadline, node.View.Authority.GuardAt);
+        Assert.IsType<Decision.Fence>(node.Observe(given => given, seconds: 28).Decision);
+    }
+
+    [Fact]
+    public void PrimaryReclaimsTheLock_WhenTheRefusedRenewalArrivesFirst()
+    {
+        var node = new ObservedNode(Given.Primary()).Observe(given => given.Store(Wiped).State(state =>
+            After.Lease(state, given.Build().Settings, StoreRequest.Renewing, LeaseAnswer.NotHeld("gone"), Given.Now)));
+        Assert.IsType<Decision.ReclaimLease>(node.Decision);
+    }
+
+    [Fact]
+    public void PrimaryIsFenced_WhenAnotherWasPromotedSinceTheRollback()
+    {
+        var node = new ObservedNode(Given.Primary()).WithDcs(c => Wiped(c) with
+        {
+            Leader = new(new("b"), new(3), 66, 3),
+            Members = [Given.Member("b", "primary") with { Timeline = new(2) }],
+        });
+        Assert.IsType<Decision.Fence>(node.Decision);
+    }
+
+    [Fact]
+    public void PrimaryIsFenced_WhenOnlyTheLeaderKeyIsDeleted() =>
+        Assert.IsType<Decision.Fence>(
+            new ObservedNode(Given.Primary()).WithDcs(c => c with { Leader = null }).Decision);
+
+    [Fact]
+    public void RestartedAgentNoticesTheRollback_UntilALeaderHasRepairedIt()
+    {
+        var node = new ObservedNode(Given.Replica()).RestartAgent(given => given.Store(Rollbacks["lower revision"]));
+        Assert.NotNull(node.RestartAgent(given => given).View.State.Store.Rollback);
+
+        node.WithDcs(c => c with { Leader = c.Leader! with { Version = new(91), LeaseId = 0 } });
+        Assert.Null(node.RestartAgent(given => given).View.State.Store.Rollback);
+    }
+
+    [Fact]
+    public void RestoredRequestDoesNotForceAFailover()
+    {
+        var node = new ObservedNode(Given.Replica())
+            .Observe(given => given.Store(Rollbacks["lower revision"]).NobodyLeads().Requested("", "b"));
+        Assert.False(Eligibility.IsForced(node.View));
+        Assert.IsNotType<Decision.RaceForLease>(node.Decision);
+    }
+
+    [Fact]
+    public void RestoredSyncDoesNotElectAStandbyThatHasLeftIt()
+    {
+        var node = new ObservedNode(Given.Replica().Synchronous(0, "c"))
+            .Observe(given => given.Store(Rollbacks["lower revision"]).Synchronous(0, "b").NobodyLeads());
+        Assert.Equal(1, SyncElection.VotesMissing(node.View));
+        Assert.False(SyncElection.MayLackCommits(node.View, new("c")));
+    }
+
+    [Fact]
+    public void RestartedAgentDoesNotElectItselfByAnOutdatedSync()
+    {
+        var node = new ObservedNode(Given.Replica().Synchronous(0, "b"))
+            .RestartAgent(given => given.Store(Rollbacks["another cluster ID"]).Synchronous(0, "c").NobodyLeads());
+        Assert.Equal(1, SyncElection.VotesMissing(node.View));
+        Assert.Equal(1, SyncElection.VotesMissing(node.WithDcs(c => c with { Sync = SyncState.Off }).View));
+    }
+
+    [Fact]
+    public void MemberThatCannotLeadKeepsOlderDataFromBeingElected()
+    {
+        var witness = Given.Member("c", "replica") with { ReportsDcsRollback = true, ClusterTimeline = new(2) };
+        var node = new ObservedNode(Given.Replica().Loss()).WithDcs(c => c with { Members = [witness] });
+        Assert.Equal(ReasonId.NewerTimelineKnown, node.Decision.Reason.Id);
+    }
+
+    [Fact]
+    public void RestoredConfigurationIsRejected_UntilItIsReplaced()
+    {
+        var node = new ObservedNode(Given.Replica()).WithDcs(c => c with { ConfigVersion = new(50) });
+        var restored = Rollbacks["lower revision"](node.View.Cluster!) with
+        {
+            Config = new("""{"ttl":60}""", new(40)),
+            ConfigVersion = new(40),
+        };
+        Assert.True(Rejects(restored));
+        node.WithDcs(_ => restored);
+        Assert.True(Rejects(restored));
+        Assert.False(Rejects(restored with { ConfigVersion = new(91) }));
+
+        bool Rejects(ClusterState cluster) => node.View.State.RejectsConfigOf(cluster, node.View.Self, node.View.At);
+    }
+
+    private static ClusterState Wiped(ClusterState cluster) =>
+        ClusterState.Empty with { Mark = cluster.Mark with { Revision = 0 } };
+}

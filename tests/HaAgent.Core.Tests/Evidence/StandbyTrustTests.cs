@@ -1,0 +1,69 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Evidence;
+
+public class StandbyTrustTests
+{
+    private static readonly WalSender Member =
+        new(1, "replicator", "b", "10.0.0.2", "streaming", "sync", 1, Given.Here) { Replayed = Given.Here, Slot = "b" };
+
+    private static readonly Dictionary<string, WalSender[]> Impostors = new()
+    {
+        ["a second connection"] = [Member, Member with { Pid = 2, ApplicationName = "B", Slot = null }],
+        ["pg_receivewal"] = [Member with { Replayed = default }],
+        ["a standby without the slot"] = [Member with { Slot = null }],
+        ["a subscription"] = [Member with { Slot = "orders" }],
+    };
+
+    public static TheoryData<string> Kinds => [.. Impostors.Keys];
+
+    [Fact]
+    public void KeepsTheMembersOwnConnection() => Assert.Null(SyncView.Next(StrictPrimary().View));
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void EmptiesSync_WhenAnotherClientUsedTheName(string kind)
+    {
+        var node = StrictPrimary().Probe(sql => sql with { WalSenders = [.. Impostors[kind]] });
+        Assert.Contains("application_name b", node.View.State.Replication.Distrusted.Problem, StringComparison.Ordinal);
+
+        // It may have acknowledged commits, even if it is gone by now.
+        AssertEmptiesSync(node.Probe(sql => sql with { WalSenders = [Member] }));
+    }
+
+    [Fact]
+    public void EmptiesSync_WhenTheMemberKeepsDenyingThatItStreams()
+    {
+        var node = StrictPrimary()
+            .WithDcs(c => WithB(c, b => b with { CanKeepShortTimes = true, ReplicationState = null }));
+        Assert.Null(node.Probe(sql => sql, seconds: 10).View.State.Replication.Distrusted.Problem);
+        AssertEmptiesSync(node.Probe(sql => sql, seconds: 10));
+    }
+
+    [Theory]
+    [InlineData("creating replica", false)]
+    [InlineData("running", true)]
+    public void EmptiesSync_InStrictMode_WhenTheStandbyHasOtherData(
+        string state, bool isUnverified) => AssertEmptiesSync(
+        StrictPrimary().WithDcs(c => WithB(c, b => b with { State = state, IsDataUnverified = isUnverified })));
+
+    private static void AssertEmptiesSync(ObservedNode node) =>
+        Assert.Empty(Assert.IsType<SyncView.Change.OfSync>(SyncView.Next(node.View)).Standbys);
+
+    private static ClusterState WithB(ClusterState cluster, Func<Member, Member> change) =>
+        cluster with { Members = cluster.Members.SetItem(1, change(cluster.Members[1])) };
+
+    /// <summary>The primary a, with b as its synchronous standby in a steady state.</summary>
+    private static ObservedNode StrictPrimary()
+    {
+        var given = Given.Primary().Synchronous(0, "b").Settings(s => s with { Sync = s.Sync with { IsStrict = true } })
+            .Slots(new SlotReading("b", IsPhysical: true, Active: true, Given.Here, default, false, null, null, false))
+            .State(s => s.After(new Core.Replication.SyncStepBegan(null, "b"))
+                .After(new Core.Replication.SyncStepEnded(IsWritten: false, Given.Now)));
+        return new ObservedNode(given)
+            .Probe(sql => sql with { SynchronousStandbyNames = "b", CheckpointerWaits = true, WalSenders = [Member] })
+            .Probe(sql => sql);
+    }
+}

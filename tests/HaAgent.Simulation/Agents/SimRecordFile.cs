@@ -1,0 +1,45 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Server;
+using HaAgent.Simulation.Kernel;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Agents;
+
+/// <summary>The node record, beside the data directory. It outlives the agent, a reboot and the directory.</summary>
+internal sealed class SimRecordFile(ServerFaults disk)
+{
+    private static readonly TimeSpan DiskPollInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>What is on disk; null if there is no file.</summary>
+    public NodeRecord? Saved { get; set; }
+
+    /// <summary>The file as one agent uses it. A save is lost if the agent is killed before it completes.</summary>
+    public INodeRecordFile Of(SimProcess agent, TimeProvider clock) => new Opened(this, disk, agent, clock);
+
+    private sealed class Opened(SimRecordFile file, ServerFaults disk, SimProcess agent, TimeProvider clock)
+        : INodeRecordFile
+    {
+        private readonly Chance _chance =
+            agent.Host.World.Stream($"node record of {agent} {agent.Host.World.Time.Now.Ticks}");
+
+        public NodeRecord? Read() => file.Saved;
+
+        public async Task<StepResult> SaveAsync(NodeRecord record, CancellationToken stop)
+        {
+            var began = clock.GetTimestamp();
+            await Task.Delay(_chance.Milliseconds(1, 40), clock, CancellationToken.None);
+            while (disk.DiskHangs)
+            {
+                await Task.Delay(DiskPollInterval, clock, CancellationToken.None);
+            }
+
+            if (disk.DiskIsFull)
+            {
+                return StepResult.Failed("No space left on device", clock.GetElapsedTime(began));
+            }
+
+            file.Saved = record with { Sync = record.Sync with { Version = DcsVersion.Absent } };
+            return StepResult.Ok(clock.GetElapsedTime(began));
+        }
+    }
+}

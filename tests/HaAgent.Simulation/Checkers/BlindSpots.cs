@@ -1,0 +1,121 @@
+using HaAgent.Core.Server;
+using HaAgent.Dcs.Records;
+using HaAgent.Guard;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>Excuses S1 and S4 after a rollback or a revert, but only where no agent can know of it.</summary>
+internal sealed class BlindSpots(
+    SimCluster cluster, Exceptions exceptions, Contacts contacts, SynchronousCommits commits)
+{
+    /// <summary>Nodes whose record shows no more than the DCS that went back, or lacks the last <c>/sync</c>.</summary>
+    private readonly HashSet<SimNode> _stale = [];
+
+    /// <summary>
+    /// The end of the WAL that a node had before its whole disk was reverted, until it has caught up.
+    /// </summary>
+    private readonly Dictionary<SimNode, SimDirectory> _beforeRevert = [];
+
+    private bool _awaitsRepair;
+
+    /// <summary>Called before each round of writes.</summary>
+    public void Look()
+    {
+        if ((!_awaitsRepair && _stale.Count + _beforeRevert.Count == 0) || exceptions.IsLockUnreliable
+            || cluster.LeaderNode is not { Server.IsWritable: true } leader)
+        {
+            return;
+        }
+
+        _awaitsRepair = false;
+        foreach (var node in cluster.Nodes.Where(node => node == leader || node.StreamsFrom(leader)))
+        {
+            _stale.Remove(node);
+            _beforeRevert.Remove(node);
+        }
+    }
+
+    /// <summary>The DCS is about to go back to <paramref name="revision"/>.</summary>
+    public void RollingBack(long revision)
+    {
+        _awaitsRepair = true;
+        foreach (var node in cluster.Nodes)
+        {
+            if (node.Record.Saved is not { } record || record.Dcs.Revision <= revision || !HasLastSync(record))
+            {
+                _stale.Add(node);
+            }
+
+            if (_beforeRevert.Remove(node, out var before))
+            {
+                ForgetLostCommits(node, before, "blind spot: a DCS rollback after a revert");
+            }
+        }
+    }
+
+    /// <param name="before">A copy of the data directory as it was before the revert.</param>
+    public void WholeDiskReverted(SimNode node, SimDirectory before)
+    {
+        if (_awaitsRepair)
+        {
+            _stale.Add(node);
+            ForgetLostCommits(node, before, "blind spot: a revert after a DCS rollback");
+        }
+        else if (StatusShowsLoss(node))
+        {
+            _beforeRevert.TryAdd(node, before);
+        }
+        else
+        {
+            // The invariant "gate" still demands that the node notices a member that answers with more.
+            ForgetLostCommits(node, before, "blind spot: a revert that /status does not show");
+        }
+    }
+
+    /// <summary>The node's agent has decided to promote its server or to start it as primary.</summary>
+    public void Decided(SimNode node)
+    {
+        if (!_stale.Contains(node) || !_awaitsRepair)
+        {
+            return;
+        }
+
+        var reachable = contacts.ReachableFrom(node);
+        if (cluster.Nodes.Any(peer => peer != node && peer.Guard.State == WordState.Armed && !reachable.Contains(peer)))
+        {
+            cluster.World.Count("blind spot: a stale node cannot reach the primary");
+            exceptions.Excuse();
+        }
+
+        if (commits.Forget(ack => !node.Server.Contains(ack) && !reachable.Any(peer => peer.Server.Contains(ack))))
+        {
+            cluster.World.Count("blind spot: a stale node cannot reach newer data");
+        }
+    }
+
+    private bool HasLastSync(NodeRecord record) =>
+        commits.LastSync is not { } sync
+        || (record.Sync.Leader.Value ?? "") == sync.Leader && record.Sync.Quorum == sync.Quorum
+        && record.Sync.Voters.ToHashSet().SetEquals(sync.Standbys);
+
+    private bool StatusShowsLoss(SimNode node)
+    {
+        var status = StatusRecord.Read(cluster.Etcd.Find(SimCluster.Prefix + "status"), legacyOptime: null);
+        var flushed = status.Flushed.GetValueOrDefault(node.Name);
+        var end = node.Server.Directory.WalEnd;
+        var isFormerPrimary = commits.LastSync?.Leader == node.Name;
+        var known = isFormerPrimary && status.Optime > flushed ? status.Optime : flushed;
+        return known.IsRecordEnd && end.Timeline <= status.Timeline && end.Lsn < known;
+    }
+
+    private void ForgetLostCommits(SimNode node, SimDirectory before, string excuse)
+    {
+        var mayWin = commits.LastSync is not { } sync || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
+        if (mayWin && commits.Forget(ack => before.Contains(ack) && !node.Server.Contains(ack)))
+        {
+            cluster.World.Count(excuse);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Running;
+
+/// <summary>Does what the operations guide says where the agents wait for the operator on purpose.</summary>
+/// <remarks>It acts only if the data justifies the wait, so an agent that waits without cause still fails L1.</remarks>
+internal sealed class RecoveryOperator(SimCluster cluster)
+{
+    /// <summary>What each action is counted under begins with this.</summary>
+    public const string Counted = "the operator acted";
+
+    /// <summary>Even without faults, a <c>pre_promote</c> script sometimes exceeds its timeout.</summary>
+    private const int MostFailovers = 4;
+
+    private readonly HashSet<SimNode> _reinitialized = [];
+    private TimeSpan? _leaderlessSince;
+    private int _failovers;
+
+    /// <summary>
+    /// Longer than the agents wait by themselves: for a lease to expire, then one ttl after a rollback.
+    /// </summary>
+    private TimeSpan ElectionTimeout => TimeSpan.FromSeconds((2 * cluster.LongestTtl) + 20);
+
+    /// <summary>Called once a second while the cluster has not recovered.</summary>
+    /// <returns>Whether the operator did anything.</returns>
+    public bool Act()
+    {
+        if (cluster.LeaderNode is { Server.IsWritable: true } leader)
+        {
+            _leaderlessSince = null;
+            return ReinitializeNewerNode(leader);
+        }
+
+        _leaderlessSince ??= cluster.World.Time.Now;
+        return cluster.World.Time.Now - _leaderlessSince >= ElectionTimeout && FailOver();
+    }
+
+    private bool ReinitializeNewerNode(SimNode leader)
+    {
+        var newer = cluster.Nodes.FirstOrDefault(node => ReportsNewerHistory(node) && HasDiverged(node, leader));
+        if (newer is null || !_reinitialized.Add(newer))
+        {
+            return false;
+        }
+
+        Note("reinit", newer);
+        cluster.Ask(newer, new OperatorRequest.Reinitialize(Force: true, FromLeader: false));
+        return true;
+    }
+
+    private static bool ReportsNewerHistory(SimNode node) =>
+        node.Agent?.Board.Latest?.Trouble?.Contains("newer than the leader", StringComparison.Ordinal) == true;
+
+    private static bool HasDiverged(SimNode node, SimNode leader)
+    {
+        if (node.Server.Directory is not { Branch: { } own } directory
+            || leader.Server.Directory.Branch is not { } theirs)
+        {
+            return false;
+        }
+
+        return !theirs.Includes(own, directory.Flushed, leader.Server.Directory.Flushed);
+    }
+
+    private bool FailOver()
+    {
+        var mayLackCommits = cluster.Etcd.WasRolledBack || cluster.Nodes.Any(node => node.Server.Directory.WasReplaced);
+        var isReported = cluster.Nodes.Any(
+            node => node.Agent?.Board.Latest is { MayNotLead: not null } or { Trouble: not null });
+        var running = cluster.Nodes
+            .Where(node => node.Agent?.Board.Latest is { Postgres.IsRunning: true, MayNotLead: null })
+            .ToList();
+        if (_failovers == MostFailovers || !mayLackCommits || !isReported || running.Count == 0)
+        {
+            return false;
+        }
+
+        var most = running.Select(node => node.Server.Directory.WalEnd).Aggregate(WalPosition.Max);
+        var candidate = running.First(node => node.Server.Directory.WalEnd == most);
+        (_failovers, _leaderlessSince) = (_failovers + 1, null);
+        Note("failover", candidate);
+        cluster.Failover(candidate);
+        return true;
+    }
+
+    private void Note(string command, SimNode node)
+    {
+        cluster.World.Journal.Write("operator", $"{command} {node}");
+        cluster.World.Count($"{Counted}: {command}");
+    }
+}
