@@ -21,6 +21,19 @@ public class The_tools_of_the_tests
         Assert.Single(WriterWitness.ViolationsIn([Write("a", 1, 10, 20), Write("b", 1, 30, 40)]));
 
     [Fact]
+    public void TimeWithTwoWriters_CountsOnlyTheOverlap()
+    {
+        // Both write from second 2 to second 3. Node a is down while b writes from second 3 to second 5.
+        (string Node, long Second)[] writes =
+            [("a", 1), ("a", 2), ("b", 2), ("a", 3), ("b", 3), ("b", 4), ("b", 5), ("a", 6)];
+        var second = TimeProvider.System.TimestampFrequency;
+
+        var time = WriterWitness.TimeWithTwoWriters([.. writes.Select(w => Write(w.Node, 1, 0, w.Second * second))]);
+
+        Assert.Equal(TimeSpan.FromSeconds(1), time);
+    }
+
+    [Fact]
     public void Two_leases_never_name_the_same_port()
     {
         var ports = Enumerable.Range(0, 20).Select(_ => Ports.Lease()).ToArray();
