@@ -59,7 +59,10 @@ public class A_custom_replica_method
         var copying = b.Server.CloneAsync(new(a.Upstream), enough.Token);
         await Eventually.HoldsAsync("it hangs", TestServer.Soon, () => File.Exists(Path.Combine(a.Folder, "hangs.hangs")), TestServer.Stop);
         var left = int.Parse(await File.ReadAllTextAsync(Path.Combine(a.Folder, "hangs.left"), TestServer.Stop), null);
-        Assert.Contains("sleep", ProcScan.TitleOf(left), StringComparison.Ordinal);
+
+        // The shell knows the pid after the fork, which is before the child has called exec.
+        await Eventually.HoldsAsync("the detached child runs sleep", TestServer.Soon, () =>
+            ProcScan.TitleOf(left).StartsWith("sleep", StringComparison.Ordinal), TestServer.Stop);
 
         await enough.CancelAsync();
 
