@@ -61,6 +61,7 @@ public sealed partial record NodeState
         {
             Store = Store.Read(cluster, rollback),
             Leadership = leadership,
+            Replication = Replication.DcsRolledBack(),
             UpkeepDone = UpkeepDone.LeaseChanges(),
         };
     }

@@ -163,6 +163,9 @@ public sealed record StandbyProgress
     /// <summary>A server was started. If there are names in its files, its checkpointer reads them before it does anything else.</summary>
     internal StandbyProgress Started() => this with { CommitsWait = true };
 
+    /// <summary>The DCS went back, so the version that was last overwritten may be the current one again.</summary>
+    internal StandbyProgress DcsRolledBack() => this with { Overwritten = null };
+
     internal StandbyProgress Begins(SyncStepBegan began) => this with { IsStepping = true, Overwritten = began.Overwrites, NamesWritten = began.Names ?? NamesWritten };
 
     internal StandbyProgress Ended(SyncStepEnded ended) => this with
