@@ -158,9 +158,9 @@ public sealed class A_fault_of_the_simulated_etcd
         _run.Etcd.Faults.Restore(snapshot, keepsClusterId: true, bump);
 
         Assert.Equal(snapshot.Revision + bump, _run.Etcd.Store.Revision);
-        await _run.Wait(TimeSpan.FromSeconds(25));
+        await _run.Wait(Timing.Ttl / 2);
         Assert.Equal(key, _run.Etcd.Find(Prefix + "leader"));
-        await _run.Wait(TimeSpan.FromSeconds(15));
+        await _run.Wait(Timing.Ttl);
         Assert.Null(_run.Etcd.Leader(Prefix));
     });
 

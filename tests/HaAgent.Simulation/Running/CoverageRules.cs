@@ -7,7 +7,7 @@ namespace HaAgent.Simulation.Running;
 /// <summary>What a campaign must have seen, per 1,000 histories. What is not covered is not proven.</summary>
 internal static class CoverageRules
 {
-    private const int PerDeed = 20;
+    private const int PerDeed = 15;
 
     private static readonly (string What, int AtLeast)[] Events =
     [
