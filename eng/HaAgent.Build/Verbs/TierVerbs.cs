@@ -50,7 +50,7 @@ internal sealed class TierVerbs
     public Task<int> AllAsync()
     {
         AddBuildSteps();
-        AddTests("unit", after: ["build"], Suites.UnitTests);
+        AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests);
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
         AddTests("end-to-end", after: ["newest-etcd", "publish"], Suites.NativeEndToEnd);
