@@ -85,6 +85,7 @@ public class A_hand_over
         try
         {
             await a.AskAsync("SELECT count(pg_logical_emit_message(false, '', repeat('x', 1000000))) FROM generate_series(1, 30)");
+            await WaitUntilWalSenderIsBlockedAsync(a);
             a.Server.Signal(StopMode.Fast);
             await Eventually.HoldsAsync("its clients are gone, and it waits for the replica", TestServer.Soon, async () =>
                 (await a.Server.WhatKeepsAStopAsync(TestServer.In(30), TestServer.Stop)).Contains("still sending", StringComparison.Ordinal), TestServer.Stop);
@@ -98,6 +99,38 @@ public class A_hand_over
             LinuxProcesses.Send(receiver, Signal.Continue);
         }
     }
+
+    /// <summary>
+    /// A walsender whose socket still has room acknowledges a shutdown request, and then does not delay the shutdown
+    /// checkpoint. A blocked one has WAL left to send, and makes no progress when it is woken.
+    /// </summary>
+    private static async Task WaitUntilWalSenderIsBlockedAsync(TestServer primary)
+    {
+        const string BlockedAt = """
+            SELECT coalesce(max(sent_lsn)::text, '') FROM pg_stat_replication JOIN pg_stat_activity USING (pid)
+            WHERE sent_lsn < pg_current_wal_flush_lsn() AND lower(wait_event) = 'walsendermain'
+            """;
+
+        await Eventually.HoldsAsync("the walsender is blocked", TestServer.Soon, IsBlockedAsync, TestServer.Stop);
+
+        async Task<bool> IsBlockedAsync()
+        {
+            var before = await primary.AskAsync(BlockedAt);
+            await Task.Delay(TimeSpan.FromSeconds(1), TestServer.Stop); // longer than a delayed TCP window update
+
+            // The kernel does not wake a sender for a little free room. A commit does, and the walsender then uses it.
+            await primary.AskAsync("SELECT txid_current()");
+            await Eventually.HoldsAsync(
+                "the walsender sleeps", TestServer.Soon, () => IsWalSenderAsleep(primary), TestServer.Stop);
+            return before is { Length: > 0 } && before == await primary.AskAsync(BlockedAt);
+        }
+    }
+
+    /// <summary>The wait event also stays set while a process that was woken up waits for a CPU.</summary>
+    private static bool IsWalSenderAsleep(TestServer primary) => LinuxProcesses
+        .WorkingBelow(primary.Options.DataDirectory)
+        .Where(process => process.Title.Contains("walsender", StringComparison.Ordinal))
+        .All(process => File.ReadAllText($"/proc/{process.Pid}/stat").Contains(") S ", StringComparison.Ordinal));
 
     /// <summary>The replica's own word comes too early: it says "streaming" before it has asked for WAL.</summary>
     private static Task SendsAsync(TestServer primary) => Eventually.HoldsAsync("it sends WAL to its replica", TestServer.Soon, async () =>
