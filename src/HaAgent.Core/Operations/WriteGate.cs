@@ -31,7 +31,7 @@ internal static class WriteGate
 
         var stoppedAt = (v.Postgres.Process as ServerProcess.None)?.Since ?? default;
         var refusal = Refuse(v, Eligibility.CheckData(v) ?? CheckRollback(v))
-            ?? Poll(v, since: stoppedAt)
+            ?? (IsPlannedRestart(v, stoppedAt) ? null : Poll(v, since: stoppedAt))
             ?? Refuse(v, Eligibility.CheckOtherPrimaries(v) ?? CheckTimeline(v) ?? CheckMembers(v, end));
         return refusal ?? RecoverFirstIfUnproven(v, end);
     }
@@ -51,6 +51,16 @@ internal static class WriteGate
             // The election, or the previous leader, has just compared this node with the other members.
             _ => Refuse(v, Eligibility.CheckData(v) ?? Eligibility.CheckOtherPrimaries(v)),
         };
+    }
+
+    /// <summary>
+    /// The primary has just written its shutdown checkpoint after all WAL that it sent, so no member can have more.
+    /// </summary>
+    private static bool IsPlannedRestart(NodeView v, Instant stoppedAt)
+    {
+        var isRestart = v.State.Operation is Restart { AsPrimary: true, Pid: not 0 } && !v.Paused();
+        var hasJustShutDown = v.Directory() is { State: ControlState.ShutDown } && v.At < stoppedAt + Candidates.Fresh;
+        return isRestart && hasJustShutDown && v.State.Leadership.Origin == LockOrigin.Incumbent;
     }
 
     private static ReleaseLease? Refuse(NodeView v, Reason? objection)
