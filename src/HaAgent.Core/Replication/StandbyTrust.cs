@@ -14,7 +14,7 @@ internal static class StandbyTrust
     /// <summary>The WAL senders that can acknowledge a commit under this name.</summary>
     /// <remarks><c>SyncRepGetCandidateStandbys</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
     public static ImmutableArray<WalSender> SendersNamed(SqlReading.Answered sql, string name) =>
-        sql.WalSenders.RemoveAll(sender => sender is not { State: "streaming", Flushed.IsKnown: true }
+        sql.WalSenders.RemoveAll(sender => !sender.CanAcknowledge
             || !string.Equals(sender.ApplicationName, name, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Checks the replication connections that use a member's name.</summary>

@@ -34,14 +34,14 @@ internal static class SyncCandidates
 
     /// <summary>How far each standby that streams from here has confirmed; by name, whatever its case.</summary>
     public static ImmutableDictionary<string, Lsn> Confirmed(SqlReading.Answered sql) => sql.WalSenders
-        .Where(sender => sender is { State: "streaming", Flushed.IsKnown: true })
+        .Where(sender => sender.CanAcknowledge)
         .GroupBy(sender => sender.ApplicationName, StringComparer.OrdinalIgnoreCase)
         .ToImmutableDictionary(same => same.Key, same => ConfirmedBy(same.Last(), sql), StringComparer.OrdinalIgnoreCase);
 
     private static IEnumerable<Candidate> Fit(SqlReading.Answered sql, ClusterState cluster, NodeName self)
     {
         var streaming = sql.WalSenders
-            .Where(sender => sender is { State: "streaming", Flushed.IsKnown: true })
+            .Where(sender => sender.CanAcknowledge)
             .ToList();
         foreach (var member in cluster.Members)
         {

@@ -189,6 +189,9 @@ public sealed record WalSender(
 
     public Lsn Written { get; init; }
     public Lsn Replayed { get; init; }
+
+    /// <summary>Whether the client streams and reports a flush LSN, so that it can acknowledge commits.</summary>
+    public bool CanAcknowledge => State == "streaming" && Flushed.IsKnown;
 }
 
 /// <summary>One replication slot of the local server. Positions unknown when null there.</summary>
