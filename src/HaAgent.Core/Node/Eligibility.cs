@@ -113,9 +113,8 @@ internal static class Eligibility
         select (reading.Name, (PeerAnswer.Answered)reading.Answer);
 
     /// <summary>
-    /// Patroni reports only its own timeline, which may come from a promotion by hand.
-    /// That counts only where the DCS or
-    /// the lock is in doubt.
+    /// Patroni reports only its own timeline, which may come from a promotion by hand. That counts only where the
+    /// DCS or the lock is in doubt.
     /// </summary>
     private static Timeline LedOn(NodeView v, PeerAnswer.Answered answer)
     {

@@ -95,7 +95,7 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         }
         catch (Exception e) when (TlsFault.In(e) is not null)
         {
-            return ApiAnswer.Unidentified; // one side does not accept the other's certificate, but somebody answers
+            return ApiAnswer.Unidentified; // one side does not accept the other's certificate, but a server answers
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or IOException
             or OperationCanceledException && !stop.IsCancellationRequested)
