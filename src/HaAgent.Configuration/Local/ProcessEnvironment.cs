@@ -12,9 +12,12 @@ public static class ProcessEnvironment
         .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
 
     /// <summary>
-    /// Variables that no child process gets, whether they were understood or not: they may hold passwords.
+    /// Whether a variable is withheld from the operator's scripts: a setting of the agent, which may be a password, or
+    /// a variable that the service manager has set for the agent's own process.
     /// </summary>
     public static bool IsForTheAgentOnly(string name) =>
-        name.StartsWith("PATRONI_", StringComparison.Ordinal) || name.StartsWith("HAAGENT_", StringComparison.Ordinal)
-        || name.StartsWith("KUBERNETES_", StringComparison.Ordinal) || name == "NOTIFY_SOCKET";
+        name.StartsWith("PATRONI_", StringComparison.Ordinal)
+        || name.StartsWith("HAAGENT_", StringComparison.Ordinal)
+        || name is "NOTIFY_SOCKET" or "WATCHDOG_USEC" or "WATCHDOG_PID"
+        || name is "LISTEN_FDS" or "LISTEN_PID" or "LISTEN_FDNAMES";
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.ComponentModel;
 using System.Diagnostics;
+using HaAgent.Configuration.Local;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Scripts;
@@ -23,10 +24,6 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
 
     /// <summary>A process that was killed and is still there after this time will not end soon.</summary>
     private static readonly TimeSpan DiesWithin = TimeSpan.FromSeconds(5);
-
-    /// <summary>What the service manager says to the agent, and to nobody else.</summary>
-    private static readonly string[] FromTheManager =
-        ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES"];
 
     /// <summary>Completes when nothing is left of the last run, which may be long after it was killed.</summary>
     public Task Ended { get; private set; } = Task.CompletedTask;
@@ -111,7 +108,7 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
         [System.Diagnostics.CodeAnalysis.NotNullWhen(false)] out string? problem)
     {
         var start = new ProcessStartInfo("/bin/sh", Shell.Concat(command)) { UseShellExecute = false, RedirectStandardInput = true };
-        foreach (var name in FromTheManager)
+        foreach (var name in start.Environment.Keys.Where(ProcessEnvironment.IsForTheAgentOnly).ToList())
         {
             start.Environment.Remove(name);
         }

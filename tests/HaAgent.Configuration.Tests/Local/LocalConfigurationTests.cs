@@ -213,7 +213,7 @@ public class The_environment
     }
 
     [Theory]
-    [InlineData("PATRONI_X", true), InlineData("HAAGENT_X", true), InlineData("NOTIFY_SOCKET", true), InlineData("KUBERNETES_PORT", true)]
+    [InlineData("PATRONI_X", true), InlineData("HAAGENT_X", true), InlineData("NOTIFY_SOCKET", true), InlineData("KUBERNETES_PORT", false)]
     [InlineData("PATH", false), InlineData("PGHOST", false), InlineData("HAAGENTCTL_CONFIG_FILE", false)]
     public void Keeps_the_agents_variables_from_children(string name, bool ours) =>
         Assert.Equal(ours, ProcessEnvironment.IsForTheAgentOnly(name));
