@@ -245,18 +245,8 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         }
     }
 
-    /// <summary>The loop handles it between two turns. Before the loop runs, nothing prevents it.</summary>
-    public void Reload()
-    {
-        if (_loop is null)
-        {
-            _settings.ReloadLocal();
-        }
-        else
-        {
-            _mailbox.Post(new OperatorRequest.Reload());
-        }
-    }
+    /// <summary>Handles SIGHUP. It bypasses the mailbox, which may be full, because a signal is not retried.</summary>
+    public void Reload() => _settings.ReloadLocal();
 
     /// <summary>Begins the end of the agent; <see cref="RunAsync"/> returns when it has come. May be called more than once.</summary>
     public void Stop()
