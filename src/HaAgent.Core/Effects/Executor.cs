@@ -120,14 +120,19 @@ internal sealed class Executor(
     private async Task AskAsync(ImmutableArray<PeerAddress> asked, TimeSpan timeout)
     {
         // The own position belongs to the round as much as the others' do.
-        var own = postgres.ProbeAsync(Instant.Now(clock) + timeout, CancellationToken.None);
+        var own = background.Faults.RunAsync(
+            "a probe of PostgreSQL", () => postgres.ProbeAsync(Instant.Now(clock) + timeout, CancellationToken.None));
         await Task.WhenAll([own, .. asked.Select(peer => AskOneAsync(peer, timeout))]);
         node.Report(new PeersHeard());
     }
 
     private async Task AskOneAsync(PeerAddress peer, TimeSpan timeout)
     {
-        foreach (var reading in await peers.AskAsync([peer], timeout, CancellationToken.None))
+        // After an exception nothing is known about the member, as after a timeout.
+        var unknown = new PeerReading(peer.Name, Instant.Now(clock), new PeerAnswer.Unreachable(PeerSilence.TimedOut));
+        var readings = await background.Faults.EvaluateAsync(
+            "a poll of the members", () => peers.AskAsync([peer], timeout, CancellationToken.None), [unknown]);
+        foreach (var reading in readings)
         {
             EffectsLog.Answer(logger, reading.Name, reading.Answer is PeerAnswer.Answered answered
                 ? $"{(answered.InRecovery ? "in recovery" : "primary")} at {answered.Timeline}:{answered.Position}, {answered.State}"

@@ -12,6 +12,8 @@ namespace HaAgent.Core.Effects;
 /// <summary><c>failsafe_mode</c>: asks the members for their word, and gives this node's own.</summary>
 internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode node, Background background, TimeProvider clock, ILogger logger)
 {
+    private const string Activity = "the failsafe promise file";
+
     /// <summary>The last one that lies on the disk; null: none does.</summary>
     private Promise? _saved;
 
@@ -21,7 +23,7 @@ internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode 
         if (file.Read() is { } promise)
         {
             node.Apply(new PromiseGiven(promise));
-            background.Run(KeepAsync(promise));
+            background.RunContained(Activity, () => KeepAsync(promise));
         }
     }
 
@@ -31,7 +33,7 @@ internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode 
         if (_saved is { } saved && state.Failsafe.Promise is null)
         {
             _saved = null;
-            background.Run(file.ForgetAsync(saved, CancellationToken.None));
+            background.RunContained(Activity, () => file.ForgetAsync(saved, CancellationToken.None));
         }
     }
 
@@ -53,7 +55,7 @@ internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode 
 
         node.Apply(new PromiseGiven(promise));
         node.Apply(new SlotsPassed(asked.Slots));
-        background.Run(SaveAsync(ticket, promise));
+        background.Run(ticket.FailOnExceptionAsync(background.Faults, () => SaveAsync(ticket, promise)));
     }
 
     private async Task AskAsync(NodeView v, Decision.AskConsent ask)

@@ -73,6 +73,13 @@ internal sealed class JobRunner(
         {
             result = new JobResult.Cancelled();
         }
+        catch (Exception e) when (!spec.MakesWritable)
+        {
+            // After an exception in the other jobs it is unknown whether the server accepts writes, so it is fenced.
+            background.Faults.Report(spec.Label, e);
+            await Task.WhenAny(background.Faults.BackOffAsync(spec.Label, cancelled)); // ends early if cancelled
+            result = new JobResult.Failed(StepResult.InternalError.Detail);
+        }
 
         var took = Instant.Now(clock) - Current!.StartedAt; // set until the end of this method
         Current = null;

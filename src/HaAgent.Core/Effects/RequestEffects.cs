@@ -15,52 +15,15 @@ internal sealed class RequestEffects(
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);
 
-    private readonly Dictionary<long, (NodeName Leader, bool Written)> _admitted = [];
+    /// <summary>The requests that are written to the DCS, each with the leader at the time of its admission.</summary>
+    private readonly Dictionary<Ticket, NodeName> _written = [];
 
     public void Admit(NodeView v, long id)
     {
-        if (Find(id) is not { } ticket || !ticket.Admit())
+        // A client that has withdrawn its request expects that nothing is done.
+        if (Find(id) is { } ticket && ticket.Admit())
         {
-            return; // whoever asked has been told that nothing will be done
-        }
-
-        switch (ticket.Request)
-        {
-            case OperatorRequest.Reload:
-                settings.ReloadLocal();
-                ticket.Finish(202, "reload scheduled");
-                break;
-            case OperatorRequest.Switchover { At: { } at } later:
-                var record = FailoverRecordWriter.Write(later.Leader, later.Candidate, at, later.AllowSlotLoss);
-                background.Run(ScheduleAsync(v, ticket, record));
-                break;
-            case OperatorRequest.Switchover switchover:
-                Write(v, ticket, switchover.Leader, switchover.Candidate, switchover.AllowSlotLoss);
-                break;
-            case OperatorRequest.Restart restart:
-                node.Apply(new OperationBegan(Restart.Of(v, id, restart.Timeout)));
-                break;
-            case OperatorRequest.ScheduleRestart schedule:
-                node.Apply(new RestartScheduled(schedule.Plan with { PostmasterStart = v.Sql()?.PostmasterStartTime }));
-                ticket.Finish(202, "Restart scheduled");
-                break;
-            case OperatorRequest.CancelRestart:
-                node.Apply(new RestartScheduled(Plan: null));
-                ticket.Finish(200, "scheduled restart deleted");
-                break;
-            case OperatorRequest.Reinitialize reinit:
-                node.Apply(new OperationBegan(new Reinitialization(reinit.FromLeader)));
-                ticket.Finish(200, "reinitialize started");
-                break;
-            case OperatorRequest.CheckPromotion:
-                jobs.Start(new JobSpec.CheckPromotion(v.Remote()!, id)); // admitted only on an idle standby leader
-                break;
-            case OperatorRequest.Promise promise:
-                failsafe.Promise(ticket, promise);
-                break;
-            case OperatorRequest.Failover failover:
-                Write(v, ticket, NodeName.Nobody, failover.Candidate, allowSlotLoss: false);
-                break;
+            background.Run(ticket.FailOnExceptionAsync(background.Faults, () => PerformAsync(v, ticket)));
         }
     }
 
@@ -80,26 +43,61 @@ internal sealed class RequestEffects(
     public void Follow(NodeView v)
     {
         FollowRestart(v);
-        if (v.Cluster is not { } cluster || _admitted.Count == 0)
+        foreach (var (ticket, leader) in _written)
         {
-            return;
-        }
-
-        foreach (var ticket in mailbox.Open())
-        {
-            if (v.At - ticket.AskedAt > Longest && ticket.Request is not OperatorRequest.Restart)
+            if (v.Cluster is { } cluster && Endings.OfHandOver(cluster, ticket.Request, leader) is var (code, text))
             {
-                // Whoever asked is long gone; its place in the mailbox is for others.
-                _admitted.Remove(ticket.Id);
-                ticket.Finish(503, "status unknown: nothing was heard of it for too long");
-                continue;
-            }
-
-            if (_admitted.TryGetValue(ticket.Id, out var begun) && begun.Written && Endings.OfHandOver(cluster, ticket.Request, begun.Leader) is var (code, text))
-            {
-                _admitted.Remove(ticket.Id);
+                _written.Remove(ticket);
                 ticket.Finish(code, text);
             }
+            else if (v.At - ticket.AskedAt > Longest)
+            {
+                // The client has timed out, and the request must not keep its place in the mailbox.
+                _written.Remove(ticket);
+                ticket.Finish(503, "status unknown: nothing was heard of it for too long");
+            }
+        }
+    }
+
+    private async Task PerformAsync(NodeView v, Ticket ticket)
+    {
+        switch (ticket.Request)
+        {
+            case OperatorRequest.Reload:
+                settings.ReloadLocal();
+                ticket.Finish(202, "reload scheduled");
+                break;
+            case OperatorRequest.Switchover { At: { } at } later:
+                var record = FailoverRecordWriter.Write(later.Leader, later.Candidate, at, later.AllowSlotLoss);
+                await ScheduleAsync(v, ticket, record);
+                break;
+            case OperatorRequest.Switchover switchover:
+                await WriteAsync(v, ticket, switchover.Leader, switchover.Candidate, switchover.AllowSlotLoss);
+                break;
+            case OperatorRequest.Restart restart:
+                node.Apply(new OperationBegan(Restart.Of(v, ticket.Id, restart.Timeout)));
+                break;
+            case OperatorRequest.ScheduleRestart schedule:
+                node.Apply(new RestartScheduled(schedule.Plan with { PostmasterStart = v.Sql()?.PostmasterStartTime }));
+                ticket.Finish(202, "Restart scheduled");
+                break;
+            case OperatorRequest.CancelRestart:
+                node.Apply(new RestartScheduled(Plan: null));
+                ticket.Finish(200, "scheduled restart deleted");
+                break;
+            case OperatorRequest.Reinitialize reinit:
+                node.Apply(new OperationBegan(new Reinitialization(reinit.FromLeader)));
+                ticket.Finish(200, "reinitialize started");
+                break;
+            case OperatorRequest.CheckPromotion:
+                jobs.Start(new JobSpec.CheckPromotion(v.Remote()!, ticket.Id)); // admitted only on a standby leader
+                break;
+            case OperatorRequest.Promise promise:
+                failsafe.Promise(ticket, promise);
+                break;
+            case OperatorRequest.Failover failover:
+                await WriteAsync(v, ticket, NodeName.Nobody, failover.Candidate, allowSlotLoss: false);
+                break;
         }
     }
 
@@ -117,28 +115,21 @@ internal sealed class RequestEffects(
         }
     }
 
-    private void Write(NodeView v, Ticket ticket, NodeName leader, NodeName candidate, bool allowSlotLoss)
-    {
-        _admitted[ticket.Id] = (v.Cluster?.LeaderName ?? NodeName.Nobody, Written: false);
-        background.Run(WriteAsync(v, ticket, FailoverRecordWriter.Write(leader, candidate, null, allowSlotLoss)));
-    }
-
     private async Task ScheduleAsync(NodeView v, Ticket ticket, string value)
     {
         var outcome = await PutAsync(v, value);
         ticket.Finish(outcome == WriteOutcome.Written ? 202 : 503, outcome == WriteOutcome.Written ? "Switchover scheduled" : WhyNot(outcome));
     }
 
-    private async Task WriteAsync(NodeView v, Ticket ticket, string value)
+    private async Task WriteAsync(NodeView v, Ticket ticket, NodeName leader, NodeName candidate, bool allowSlotLoss)
     {
-        var outcome = await PutAsync(v, value);
+        var outcome = await PutAsync(v, FailoverRecordWriter.Write(leader, candidate, null, allowSlotLoss));
         if (outcome == WriteOutcome.Written)
         {
-            _admitted[ticket.Id] = _admitted[ticket.Id] with { Written = true };
+            _written[ticket] = v.Cluster?.LeaderName ?? NodeName.Nobody;
         }
         else
         {
-            _admitted.Remove(ticket.Id);
             ticket.Finish(503, WhyNot(outcome));
         }
 

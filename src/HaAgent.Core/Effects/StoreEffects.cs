@@ -146,7 +146,7 @@ internal sealed class StoreEffects(
         node.Report(new LeaseAnswered(request, answer, v.Settings.Timing, now));
         if (afterwards is not null)
         {
-            await afterwards(answer);
+            await background.Faults.RunAsync("the failover record", () => afterwards(answer));
         }
     }
 
@@ -170,7 +170,7 @@ internal sealed class StoreEffects(
         LogRecord("failover", outcome);
     }
 
-    private async Task ReleaseAsync(NodeView v, Decision.ReleaseLease release)
+    private async Task WriteFinalRecordsAsync(NodeView v, Decision.ReleaseLease release)
     {
         if (HistoryDuty.DueBeforeRelease(v) is { } missing)
         {
@@ -184,6 +184,11 @@ internal sealed class StoreEffects(
             var status = StatusRecordWriter.WithOptime(v.Cluster?.Status.Raw, release.FinalPosition);
             LogRecord("status", await dcs.WriteAsync(DcsRecord.Status, status, null, Budget(v), CancellationToken.None));
         }
+    }
+
+    private async Task ReleaseAsync(NodeView v, Decision.ReleaseLease release)
+    {
+        await background.Faults.RunAsync("the leader's final records", () => WriteFinalRecordsAsync(v, release));
 
         // From now: the record before it may have used up what there was, and who waits for the key is not to wait for its expiry.
         var outcome = await dcs.ReleaseAsync(Now + v.Settings.RetryTimeout, CancellationToken.None);
@@ -206,7 +211,8 @@ internal sealed class StoreEffects(
 
     private async Task RecordAsync(string record, Func<Task<WriteOutcome>> write)
     {
-        var outcome = await write();
+        // No longer backoff than after any other failure: the lease is not renewed while this write is pending.
+        var outcome = await background.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
         LogRecord(record, outcome);
         if (outcome != WriteOutcome.Written)
         {

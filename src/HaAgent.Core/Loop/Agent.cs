@@ -31,6 +31,7 @@ public sealed class Agent : IDisposable
     private readonly AgentParts _parts;
     private readonly WakeUp _wake = new();
     private readonly LiveNode _node;
+    private readonly FaultBarrier _faults;
     private readonly Background _background;
     private readonly JobRunner _jobs;
     private readonly FenceLadder _ladder;
@@ -50,7 +51,8 @@ public sealed class Agent : IDisposable
         _parts = parts;
         _logger = parts.Loggers.CreateLogger("HaAgent.Loop");
         _node = new(parts.Identity, _wake);
-        _background = new(_wake);
+        _faults = new(parts.Clock, _logger);
+        _background = new(_wake, _faults);
         _jobs = new(parts.Postgres, parts.Scripts, parts.Settings, parts.Guard, _background, parts.Clock, _logger) { Order = Order };
         _ladder = new(parts.Postgres, parts.Guard, parts.Alarms, _logger);
         _record = new(parts.Record, _node, _background, parts.Clock, _logger);
@@ -65,14 +67,15 @@ public sealed class Agent : IDisposable
         var times = new TimesInForce(parts, _node, _logger);
         var sync = new SyncKeeper(parts.Dcs, parts.Postgres, _node, _background, parts.Clock, _logger);
         var slots = new LogicalSlotKeeper(parts.Postgres, new(parts.Dcs, _logger), _node, _background, _logger);
-        var publisher = new StatusPublisher(parts.Board, parts.Identity, stall, _meter, parts.Clock);
+        var publisher = new StatusPublisher(parts.Board, parts.Identity, stall, _meter, _faults, parts.Clock);
         _cycle = new(
             parts, _node, _jobs, executor, requests, announcer, upkeep, sync, slots, times, publisher,
-            _record, _logger);
+            _record, _faults, _logger);
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
         _jobs.Ended += OnJobEnded;
-        _jobs.Ended += (job, result, _) => requests.OnJobEnded(job, result);
+        _jobs.Ended += (job, result, _) =>
+            _faults.Run("the answer to a request", () => requests.OnJobEnded(job, result));
         _node.Happened += TellGuardOfRenewal;
         parts.Dcs.Changed += _ => _wake.Set();
         parts.Postgres.Changed += _wake.Set;
@@ -123,13 +126,13 @@ public sealed class Agent : IDisposable
         }
         catch (Exception broken)
         {
-            // The one place for it: a promise of our own code is broken. Whatever this node is, it must not go on writing.
+            // All other work runs behind the fault barrier, so the lease or fencing has failed: writes must stop.
             LoopLog.BrokenPromise(_logger, broken);
             await FenceForGoodAsync();
             throw;
         }
 
-        await Task.WhenAll(_cycle.WriteFinalStatusAsync(), _record.FlushAsync());
+        await Task.WhenAll(_faults.RunAsync("the member record", _cycle.WriteFinalStatusAsync), _record.FlushAsync());
         return _node.ExitCode.Value;
     }
 
@@ -173,7 +176,7 @@ public sealed class Agent : IDisposable
             return;
         }
 
-        CycleCompleted?.Invoke();
+        _faults.Run("the status for the service manager", () => CycleCompleted?.Invoke());
         await SleepAsync(until);
     }
 
@@ -185,7 +188,8 @@ public sealed class Agent : IDisposable
         }
 
         var next = until is { } early ? Instant.Min(early, _nextTick) : _nextTick;
-        next = Instant.Min(next, Instant.Min(AuthorityInstant(), ScheduleInstant()));
+        var restartAt = _faults.Evaluate("the time of the scheduled restart", ScheduleInstant, Instant.Never);
+        next = Instant.Min(next, Instant.Min(AuthorityInstant(), restartAt));
 
         if (_node.State.Server.FollowsAnotherSince is { } since && Now < since + LoopWait)
         {
@@ -193,7 +197,8 @@ public sealed class Agent : IDisposable
             next = Instant.Min(next, Now + UntilItStreams);
         }
 
-        if (_cycle.LastView is { } seen && SyncView.LookAgainAfter(seen) is { } pause)
+        if (_cycle.LastView is { } seen
+            && _faults.Evaluate("the next probe of the standbys", () => SyncView.LookAgainAfter(seen), null) is { } pause)
         {
             _parts.Postgres.ProbeSoon();
             next = Instant.Min(next, Now + pause);

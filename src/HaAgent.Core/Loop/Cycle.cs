@@ -4,6 +4,7 @@ using HaAgent.Core.Effects;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Pump;
 using HaAgent.Core.Rules;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -15,7 +16,7 @@ namespace HaAgent.Core.Loop;
 /// <summary>One chain of turns: look, decide, act, until there is nothing to do but wait.</summary>
 internal sealed class Cycle(
     AgentParts parts, LiveNode node, JobRunner jobs, Executor executor, RequestEffects requests, Announcer announcer, UpkeepRunner upkeep, SyncKeeper sync, LogicalSlotKeeper logicalSlots, TimesInForce times,
-    StatusPublisher publisher, NodeRecordKeeper record, ILogger logger)
+    StatusPublisher publisher, NodeRecordKeeper record, FaultBarrier faults, ILogger logger)
 {
     /// <summary>More turns than this without settling is a fault in the rules.</summary>
     private const int Bound = 16;
@@ -45,20 +46,14 @@ internal sealed class Cycle(
         for (var turn = 0; turn < Bound; turn++)
         {
             var view = Observe();
-            var ruled = Decider.Decide(view);
+            var ruled = Decider.Decide(view, Decider.Tables, faults);
             chain.Add(ruled.RuleId);
-            Journal(view, ruled, nextTick);
+            faults.Run("the status for the REST API", () => publisher.Publish(view, ruled, nextTick));
+            faults.Run("the log of decisions", () => Journal(view, ruled));
             executor.Perform(view, ruled.Decision);
             if (ruled.Decision is Decision.Wait wait)
             {
-                // Positions are published after the renewal of their tick, not beside it.
-                if (view.State.Leadership.Pending == StoreRequest.None && upkeep.Start(view, DueUpkeep.Due(view, parts.Identity)))
-                {
-                    _tickDue = false;
-                }
-
-                sync.Start(view);
-                logicalSlots.Start(view);
+                StartUpkeep(view);
                 return wait.Until;
             }
 
@@ -80,8 +75,7 @@ internal sealed class Cycle(
         if (dcs is DcsReading.Answered { Cluster: { Config: { } config } cluster } && config != _configSeen
             && !node.State.RejectsConfigOf(cluster, parts.Identity.Name, Instant.Now(parts.Clock)))
         {
-            _configSeen = config;
-            parts.Settings.Accept(config);
+            faults.Run("the dynamic configuration", () => Accept(config));
         }
 
         return new NodeView(
@@ -120,22 +114,40 @@ internal sealed class Cycle(
         }
     }
 
+    private void Accept(ConfigDocument config)
+    {
+        parts.Settings.Accept(config);
+        _configSeen = config;
+    }
+
+    private void StartUpkeep(NodeView view)
+    {
+        // Positions are published after the renewal of their tick, not beside it.
+        if (view.State.Leadership.Pending == StoreRequest.None
+            && upkeep.Start(view, DueUpkeep.Due(view, parts.Identity, faults)))
+        {
+            _tickDue = false;
+        }
+
+        faults.Run("the choice of synchronous standbys", () => sync.Start(view));
+        faults.Run("the check of logical slots", () => logicalSlots.Start(view));
+    }
+
     private NodeView Observe()
     {
         var view = Look();
         node.Apply(new Observed(view));
-        node.Apply(new SlotsRetained(SlotsDuty.Retained(view)));
+        faults.Run("the retention of slots", () => node.Apply(new SlotsRetained(SlotsDuty.Retained(view))));
         view = times.Follow(view with { State = node.State, Settings = Effective(parts.Settings.Current) });
-        requests.Follow(view);
-        announcer.Follow(view);
-        record.Follow(view);
+        faults.Run("the answers to requests", () => requests.Follow(view));
+        faults.Run("the callbacks", () => announcer.Follow(view));
+        faults.Run("the node record", () => record.Follow(view));
         LastView = view;
         return view;
     }
 
-    private void Journal(NodeView v, Ruled ruled, Instant nextTick)
+    private void Journal(NodeView v, Ruled ruled)
     {
-        publisher.Publish(v, ruled, nextTick);
         if (v.Guard.Fired && !_firingSeen)
         {
             LoopLog.GuardFired(logger);

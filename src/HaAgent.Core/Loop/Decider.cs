@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Pump;
 using HaAgent.Core.Rules;
 using HaAgent.Core.Server;
 
@@ -13,14 +14,17 @@ public static class Decider
     /// <summary>The order in which the rules are asked. Some tables have an answer for each view that they are read for: then nothing below them is read.</summary>
     public static ImmutableArray<RuleTable> Tables { get; } =
     [
-        new("Fencing", "first, in every turn", _ => true, Fencing.Rules),
-        new("Renewal", "second, in every turn", _ => true, Renewal.Rules),
-        new("Requests", "in every turn", _ => true, Requests.Rules),
+        new("Fencing", "first, in every turn", _ => true, Fencing.Rules) { OnFailure = RuleFailure.Exit },
+        new("Renewal", "second, in every turn", _ => true, Renewal.Rules) { OnFailure = RuleFailure.Exit },
+        new("Requests", "in every turn", _ => true, Requests.Rules) { OnFailure = RuleFailure.Skip },
         new("Switchover, archiving", "while the agent is to end, its server is down, and an archiver still works", Switchover.GoesOnBesideJob, Switchover.WhileArchiving),
         new("Running job", "while a job runs; then nothing below is", v => v.Job is not null, RunningJob.Rules),
         new("Shutdown", "once the agent was told to end; then nothing below is", v => v.State.ShutdownRequested, Shutdown.Rules),
         new("Bootstrap", "while this node creates the cluster; then nothing below is", v => v.State.Operation is Bootstrap, Bootstrap.Rules),
-        new("Schedule", "when a restart is planned for later", v => v.State.ScheduledRestart is not null, Schedule.Rules),
+        new("Schedule", "when a restart is planned for later", v => v.State.ScheduledRestart is not null, Schedule.Rules)
+        {
+            OnFailure = RuleFailure.Skip,
+        },
         new("Restart", "while a restart is under way", v => v.State.Operation is Restart, Restart.Rules),
         new("Reinitialization", "while a new copy is to be made", v => v.State.Operation is Reinitialization, Reinitialization.Rules),
         new("Gates", "before what the server's role asks for", _ => true, Gates.Rules),
@@ -33,17 +37,44 @@ public static class Decider
         new("Starting server", "when a server runs that is starting up, or cannot be asked what it is", _ => true, StartingServer.Rules),
     ];
 
-    public static Ruled Decide(NodeView view)
+    /// <summary>Applies the rules to a view. An exception in a rule is passed on to the caller.</summary>
+    public static Ruled Decide(NodeView view) => Decide(view, Tables, faults: null);
+
+    /// <param name="faults">If given, it receives the exceptions after which the agent can safely go on.</param>
+    internal static Ruled Decide(NodeView view, ImmutableArray<RuleTable> tables, FaultBarrier? faults)
     {
         ArgumentNullException.ThrowIfNull(view);
-        foreach (var table in Tables)
+        foreach (var table in tables)
         {
-            if (table.IsReadFor(view) && table.Decide(view) is { } ruled)
+            try
             {
-                return ruled;
+                if (table.IsReadFor(view) && table.Decide(view) is { } ruled)
+                {
+                    return ruled;
+                }
+            }
+            catch (Exception e) when (faults is not null && MayContinueAfterFailure(table, view))
+            {
+                faults.Report($"the rule table \"{table.Name}\"", e);
+                if (table.OnFailure == RuleFailure.Wait)
+                {
+                    return new("E10", new Decision.Wait(new(ReasonId.RuleFailed, new() { Text = table.Name })));
+                }
             }
         }
 
         throw new UnreachableException("no rule has decided: the last one always does");
     }
+
+    private static bool MayContinueAfterFailure(RuleTable table, NodeView view) => table.OnFailure switch
+    {
+        RuleFailure.Skip => true,
+
+        // Waiting would ignore a request to exit, or keep the lock from members whose server could lead.
+        RuleFailure.Wait => !view.State.ShutdownRequested && (!view.HasKey() || RunsAsLeader(view)),
+        _ => false,
+    };
+
+    private static bool RunsAsLeader(NodeView view) =>
+        view.Settings.Standby is null ? view.IsPrimary() : view.Running();
 }

@@ -22,7 +22,7 @@ internal static partial class LoopLog
     public static partial void LoopTimeExceeded(ILogger logger);
 
     [LoggerMessage(EventId = 1004, Level = LogLevel.Critical,
-        Message = "A promise of the agent's own code was broken; the local PostgreSQL is fenced and the agent ends")]
+        Message = "Internal error in the lease or fencing code; fencing the local PostgreSQL and exiting")]
     public static partial void BrokenPromise(ILogger logger, Exception exception);
 
     [LoggerMessage(EventId = 1006, Level = LogLevel.Error, Message = "{Turns} turns in one cycle did not settle; the last rules were {Rules}")]

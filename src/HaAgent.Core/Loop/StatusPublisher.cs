@@ -3,6 +3,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Upkeep;
@@ -10,7 +11,9 @@ using HaAgent.Core.Upkeep;
 namespace HaAgent.Core.Loop;
 
 /// <summary>From a view and its decision to what the REST API answers from.</summary>
-internal sealed class StatusPublisher(StatusBoard board, Cluster.NodeIdentity identity, StallMeter stall, LoopMeter meter, TimeProvider clock)
+internal sealed class StatusPublisher(
+    StatusBoard board, NodeIdentity identity, StallMeter stall, LoopMeter meter, FaultBarrier faults,
+    TimeProvider clock)
 {
     private DateTimeOffset? _dcsLastSeen;
     private DcsReading.Answered? _lastPicture;
@@ -24,7 +27,7 @@ internal sealed class StatusPublisher(StatusBoard board, Cluster.NodeIdentity id
             _lastPicture = answered;
         }
 
-        meter.Decided(v, ruled.Decision);
+        faults.Run("the loop's metrics", () => meter.Decided(v, ruled.Decision));
         board.Publish(new NodeStatus
         {
             Name = v.Self,
@@ -50,17 +53,23 @@ internal sealed class StatusPublisher(StatusBoard board, Cluster.NodeIdentity id
             PendingRestart = v.State.Server.PendingRestart,
             ScheduledRestart = v.State.ScheduledRestart,
             Decision = ruled.Decision,
-            MayNotLead = WhyNotLead.Barred(v) is { } barred ? ReasonText.Render(v.Self, barred, paused: false) : null,
-            Trouble = Trouble.Of(v),
+            MayNotLead = Describe(() => MayNotLead(v)),
+            Trouble = Describe(() => Trouble.Of(v)),
             RuleId = ruled.RuleId,
-            ReasonText = ReasonText.Render(v.Self, ruled.Decision.Reason, v.Settings.Pause),
+            ReasonText = Describe(() => ReasonText.Render(v.Self, ruled.Decision.Reason, v.Settings.Pause)) ?? "",
             Job = v.Job?.Label,
             RenewalDelays = stall.Delays,
             RenewalAnswers = stall.Answers,
             Guard = v.Guard,
-            Figures = meter.Figures,
+            Figures = meter.Figures with { InternalErrors = faults.Count },
         });
     }
+
+    /// <summary>Health checks depend on the status, so it is published even if a description cannot be made.</summary>
+    private string? Describe(Func<string?> describe) => faults.Evaluate("a status description", describe, null);
+
+    private static string? MayNotLead(NodeView v) =>
+        WhyNotLead.Barred(v) is { } barred ? ReasonText.Render(v.Self, barred, paused: false) : null;
 
     /// <summary>It belongs to one server: the next one, or one that is being promoted, has yet to say what it does.</summary>
     private string? LastReplicationState(NodeView v)

@@ -14,6 +14,9 @@ public sealed record LoopFigures
     /// <summary>How often it decided for which reason: one for each turn.</summary>
     public ImmutableSortedDictionary<ReasonId, long> Decisions { get; init; } = ImmutableSortedDictionary<ReasonId, long>.Empty;
 
+    /// <summary>Unexpected exceptions that were logged and did not end the agent.</summary>
+    public long InternalErrors { get; init; }
+
     /// <summary>The last change of leader that came off with this node's part in it: what it did, in order. Empty: there was none.</summary>
     public ImmutableArray<PhaseOfHandOver> LastHandOver { get; init; } = [];
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Model;
+using HaAgent.Core.Pump;
 
 namespace HaAgent.Core.Node;
 
@@ -110,6 +111,15 @@ public sealed class Ticket(long id, OperatorRequest request, Instant askedAt)
     {
         _judged.TrySetResult(new TicketState.Admitted());
         _finished.TrySetResult(new TicketState.Finished(code, text));
+    }
+
+    /// <summary>Runs work for this request. If it throws, the client gets status 500 and the agent goes on.</summary>
+    internal async Task FailOnExceptionAsync(FaultBarrier faults, Func<Task> work)
+    {
+        if (!await faults.RunAsync($"a request ({Request.GetType().Name})", work))
+        {
+            Finish(500, "Internal error: see the log of the agent, and check GET /cluster before you retry");
+        }
     }
 }
 

@@ -243,4 +243,7 @@ public enum ReasonId
     EndCancelJob,
     EndRelease,
     End,
+
+    /// <summary>A rule threw an exception.</summary>
+    RuleFailed,
 }

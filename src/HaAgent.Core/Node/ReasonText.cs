@@ -134,6 +134,7 @@ public static class ReasonText
         (ReasonId.RequestNeedsCandidateInPause, var f) => $"{f.Text}: a specific candidate is required in a paused state",
         (ReasonId.RequestAwaitsSchedule, var f) => $"no action. I am ({self}), the leader with the lock; a switchover is scheduled at {f.Text}",
         (ReasonId.RequestScheduleDue, var f) => $"the switchover that was scheduled at {f.Text} begins",
+        (ReasonId.RuleFailed, var f) => $"no action, because of an internal error in the rule table \"{f.Text}\"",
         (ReasonId.RequestStale, var f) => $"{f.Text}: its time has passed by more than one and a half loop_wait; clearing the request",
         (ReasonId.HandOverConfirmed, var f) => $"released leader key: a candidate has everything up to {f.Theirs}",
         (ReasonId.HandOverForShutdown, var f) => $"released leader key at shutdown; no candidate confirmed {f.Theirs}",

@@ -1,10 +1,16 @@
 namespace HaAgent.Core.Pump;
 
-/// <summary>Work that the loop began and does not await. Nothing of it is lost: a fault comes back at the loop's next turn.</summary>
-internal sealed class Background(WakeUp wake)
+/// <summary>Work that the loop has started and does not await.</summary>
+internal sealed class Background(WakeUp wake, FaultBarrier faults)
 {
     private readonly List<Task> _running = [];
 
+    public FaultBarrier Faults => faults;
+
+    /// <summary>Starts work whose exceptions are only logged.</summary>
+    public void RunContained(string activity, Func<Task> work) => Run(faults.RunAsync(activity, work));
+
+    /// <summary>Tracks a task. If it throws, the loop fences PostgreSQL at its next turn and the agent exits.</summary>
     public void Run(Task task)
     {
         if (!task.IsCompletedSuccessfully)

@@ -146,6 +146,9 @@ public interface IPostgresServer : IAsyncDisposable
 /// <param name="Detail">For the operator: what failed and what the tool said; empty when done.</param>
 public sealed record StepResult(bool Done, string Detail, TimeSpan Took)
 {
+    /// <summary>The step threw an exception, which has been logged.</summary>
+    internal static StepResult InternalError { get; } = Failed("internal error");
+
     public static StepResult Ok(TimeSpan took) => new(true, "", took);
 
     public static StepResult Failed(string detail, TimeSpan took = default) => new(false, detail, took);

@@ -1,56 +1,75 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Node;
+using HaAgent.Core.Pump;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Which upkeep is due, in order. Pure.</summary>
+/// <summary>Determines which upkeep is due, in the order of execution. Does no I/O.</summary>
 internal static class DueUpkeep
 {
-    public static ImmutableArray<Duty> Due(NodeView v, NodeIdentity identity)
+    private static readonly ImmutableArray<(string Activity, Func<NodeView, NodeIdentity, Duty?> Due)> Checks =
+    [
+        ("the check of the status record", (v, _) => StatusRecordDuty.Due(v)),
+        ("the check of the failsafe record", FailsafeRecordDuty.Due),
+        ("the check of the history record", (v, _) => HistoryDuty.Due(v)),
+        ("the check of the PostgreSQL configuration", (v, _) => ConfigurationDuty.Due(v)),
+        ("the check of the replication slots", (v, _) => SlotsDuty.Due(v)),
+        ("the check for a checkpoint", (v, _) => Checkpoint(v)),
+        ("the check for paused replay", (v, _) => ResumeReplay(v)),
+        ("the check of the member record", MemberRecordDuty.Due),
+        ("the check of the session", (v, _) => KeepSession(v)),
+        ("the check for a switchover", (v, _) => WarmUp(v)),
+    ];
+
+    /// <param name="faults">If given, a check that throws is reported there, and the other checks still run.</param>
+    public static ImmutableArray<Duty> Due(NodeView v, NodeIdentity identity, FaultBarrier? faults = null)
     {
         var duties = ImmutableArray.CreateBuilder<Duty>();
-        AddIf(duties, StatusRecordDuty.Due(v));
-        AddIf(duties, FailsafeRecordDuty.Due(v, identity));
-        AddIf(duties, HistoryDuty.Due(v));
-        AddIf(duties, ConfigurationDuty.Due(v));
-        AddIf(duties, SlotsDuty.Due(v));
-        if (v.State.UpkeepDone.Checkpoint == CheckpointState.Due && v.Sql() is { InRecovery: false })
+        foreach (var (activity, due) in Checks)
         {
-            duties.Add(new Duty.Checkpoint());
-        }
-
-        if (v.Sql() is { InRecovery: true, ReplayPaused: true } && !v.Paused() && v.Job is null)
-        {
-            duties.Add(new Duty.ResumeReplay());
-        }
-
-        AddIf(duties, MemberRecordDuty.Due(v, identity));
-        if (!v.HasLease() && !v.StoreIsSilent() && IsSessionDue(v))
-        {
-            duties.Add(new Duty.KeepSession());
-        }
-
-        if (v.RequestNamesMe() && v.LeaderIsAnother() && v.State.UpkeepDone.WarmedUpFor != v.Cluster!.Failover.Version) // a request implies an answer
-        {
-            duties.Add(new Duty.WarmUp(Candidates.Rivals(v), v.Cluster.Failover.Version));
+            try
+            {
+                if (due(v, identity) is { } duty)
+                {
+                    duties.Add(duty);
+                }
+            }
+            catch (Exception e) when (faults is not null)
+            {
+                faults.Report(activity, e);
+            }
         }
 
         return duties.ToImmutable();
     }
 
+    private static Duty.Checkpoint? Checkpoint(NodeView v) =>
+        v.State.UpkeepDone.Checkpoint == CheckpointState.Due && v.Sql() is { InRecovery: false } ? new() : null;
+
+    private static Duty.ResumeReplay? ResumeReplay(NodeView v) =>
+        v.Sql() is { InRecovery: true, ReplayPaused: true } && !v.Paused() && v.Job is null ? new() : null;
+
+    private static Duty.KeepSession? KeepSession(NodeView v) =>
+        !v.HasLease() && !v.StoreIsSilent() && IsSessionDue(v) ? new() : null;
+
+    private static Duty.WarmUp? WarmUp(NodeView v)
+    {
+        if (!v.RequestNamesMe() || !v.LeaderIsAnother())
+        {
+            return null;
+        }
+
+        var request = v.Cluster!.Failover.Version; // a request implies that the DCS has answered
+        return v.State.UpkeepDone.WarmedUpFor == request ? null : new(Candidates.Rivals(v), request);
+    }
+
     /// <summary>
-    /// With each tick, also with one that comes a little sooner after the last keeping than <c>loop_wait</c>: to wait for the next would
-    /// be two of them, as long as the shortest lease allowed.
+    /// The session is due at each tick, even one that comes slightly early. Waiting for the next tick would take two
+    /// <c>loop_wait</c>s, which is the shortest allowed lease.
     /// </summary>
     private static bool IsSessionDue(NodeView v) =>
-        v.State.UpkeepDone.SessionKeptAt is not { } kept || v.At >= kept + v.Settings.LoopWait || (v.IsTick && v.At >= kept + (v.Settings.LoopWait / 2));
-
-    private static void AddIf(ImmutableArray<Duty>.Builder duties, Duty? duty)
-    {
-        if (duty is not null)
-        {
-            duties.Add(duty);
-        }
-    }
+        v.State.UpkeepDone.SessionKeptAt is not { } kept
+        || v.At >= kept + v.Settings.LoopWait
+        || (v.IsTick && v.At >= kept + (v.Settings.LoopWait / 2));
 }

@@ -16,6 +16,8 @@ namespace HaAgent.Core.Upkeep;
 internal sealed class LogicalSlotKeeper(
     IPostgresServer postgres, RecreatedSlotReporter recreated, LiveNode node, Background background, ILogger logger)
 {
+    private const string Activity = "the maintenance of logical slots";
+
     private readonly SlotSafety _safety = new();
     private readonly SlotSpace _space = new(postgres, node, background, logger);
     private readonly SortedSet<string> _lackingWal = new(StringComparer.Ordinal);
@@ -99,12 +101,19 @@ internal sealed class LogicalSlotKeeper(
         if (!changes.IsEmpty || leader is not null)
         {
             _isBusy = true;
-            background.Run(WorkAsync(v, wanted, changes, leader));
+            background.Run(RunAsync(() => WorkAsync(v, wanted, changes, leader)));
         }
         else
         {
             Report(refused: []);
         }
+    }
+
+    private async Task RunAsync(Func<Task> work)
+    {
+        await background.Faults.RunAsync(Activity, work);
+        await background.Faults.BackOffAsync(Activity);
+        _isBusy = false;
     }
 
     private async Task WorkAsync(NodeView v, ImmutableArray<PermanentSlot> wanted, ImmutableArray<SlotChange> changes, Upstream? leader)
@@ -139,7 +148,6 @@ internal sealed class LogicalSlotKeeper(
         }
 
         Report(refused);
-        _isBusy = false;
         Complain(string.Join("; ", problems.Where(problem => problem.Length > 0)));
     }
 

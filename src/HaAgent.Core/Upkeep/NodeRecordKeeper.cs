@@ -62,7 +62,8 @@ internal sealed partial class NodeRecordKeeper(
 
     private async Task SaveAsync(NodeRecord record)
     {
-        var result = await file.SaveAsync(record, CancellationToken.None);
+        var result = await background.Faults.EvaluateAsync(
+            "the node record", () => file.SaveAsync(record, CancellationToken.None), StepResult.InternalError);
         if (result.Done)
         {
             _saved = record;
@@ -115,7 +116,8 @@ internal sealed partial class NodeRecordKeeper(
 
     [LoggerMessage(EventId = 2103, Level = LogLevel.Error,
         Message = "The local history may be newer than the leader's, and may hold commits that the leader lacks. It is "
-            + "neither rewound nor removed. Save the data that you need, then run \"haagentctl reinit\"")]
+            + "neither rewound nor removed. See docs/restore.md for how to keep it, or how to discard it with "
+            + "\"haagentctl reinit\"")]
     private static partial void NewerHistory(ILogger logger);
 
     [LoggerMessage(EventId = 2104, Level = LogLevel.Warning,

@@ -12,6 +12,8 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
     /// <summary>One WAL file of the usual size. A slot that keeps less is not the reason why a disk is full.</summary>
     private const ulong Harmless = 16 << 20;
 
+    private const string Activity = "the check of free disk space";
+
     private bool _isAsking;
     private readonly SpaceWarning _warning = new();
 
@@ -25,7 +27,8 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
         if (Worst(sql) is { } worst)
         {
             _isAsking = true;
-            background.Run(CompareAsync(worst.Name, sql.Position.Value - worst.Restart.Value));
+            var kept = sql.Position.Value - worst.Restart.Value;
+            background.RunContained(Activity, () => CompareAsync(worst.Name, kept));
         }
         else
         {
@@ -39,7 +42,8 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
 
     private async Task CompareAsync(string slot, ulong kept)
     {
-        var free = await postgres.RoomForWalAsync(CancellationToken.None);
+        var free = await background.Faults.EvaluateAsync(
+            Activity, () => postgres.RoomForWalAsync(CancellationToken.None), fallback: null);
         _isAsking = false;
         if (free is not { Value: var bytes })
         {

@@ -20,6 +20,8 @@ internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode no
     /// <summary>What refuses a step is not helped by a storm.</summary>
     private static readonly TimeSpan FailurePause = TimeSpan.FromMilliseconds(500);
 
+    private const string Activity = "a change of the synchronous standbys";
+
     private readonly SyncWarnings _warnings = new(logger);
     private string? _complaint;
     private WriteOutcome _lastWrite;
@@ -43,6 +45,17 @@ internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode no
     }
 
     private async Task CarryOutAsync(NodeView v, SyncView.Change change)
+    {
+        var isWritten = await background.Faults.EvaluateAsync(Activity, () => ApplyAsync(v, change), fallback: false);
+        await background.Faults.BackOffAsync(Activity);
+
+        // In this order: only a probe that began after the step shows what is next.
+        node.Report(new SyncStepEnded(isWritten, Instant.Now(clock)));
+        postgres.ProbeSoon();
+    }
+
+    /// <returns>True if <c>/sync</c> was written.</returns>
+    private async Task<bool> ApplyAsync(NodeView v, SyncView.Change change)
     {
         var isWritten = false;
         switch (change)
@@ -71,9 +84,7 @@ internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode no
                 break;
         }
 
-        // In this order: only a look that began after the step shows what is next.
-        node.Report(new SyncStepEnded(isWritten, Instant.Now(clock)));
-        postgres.ProbeSoon();
+        return isWritten;
     }
 
     private void Log(NodeView v, SyncView.Change.OfSync sync)
@@ -103,7 +114,12 @@ internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode no
         for (var mayArrive = false; ; await Task.Delay(FailurePause, clock))
         {
             var notAfter = Instant.Min(Instant.Now(clock) + v.Settings.RetryTimeout, node.State.Leadership.Authority.FenceAt);
-            var outcome = await dcs.WriteWhileLeadingAsync(DcsRecord.Sync, value, over, notAfter, CancellationToken.None);
+
+            // An exception does not show that the request was never sent.
+            var outcome = await background.Faults.EvaluateAsync(
+                Activity,
+                () => dcs.WriteWhileLeadingAsync(DcsRecord.Sync, value, over, notAfter, CancellationToken.None),
+                WriteOutcome.Unknown);
             Complain(outcome);
             mayArrive |= outcome == WriteOutcome.Unknown;
             if (outcome is WriteOutcome.Written or WriteOutcome.Refused || !mayArrive || !node.State.Leadership.IsUnbroken)

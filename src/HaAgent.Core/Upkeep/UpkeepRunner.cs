@@ -56,15 +56,9 @@ internal sealed class UpkeepRunner(
         {
             foreach (var duty in duties)
             {
-                var longest = Longest(v.Settings);
-                using var limit = new CancellationTokenSource(longest, clock);
-                try
+                if (!await background.Faults.RunAsync(duty.Name, () => DoWithTimeoutAsync(v, duty)))
                 {
-                    await Do(v, duty, limit.Token);
-                }
-                catch (OperationCanceledException) when (limit.IsCancellationRequested)
-                {
-                    Failed(duty, $"took longer than {longest.TotalSeconds} s");
+                    RetryAfter(duty, background.Faults.Backoff(duty.Name));
                 }
             }
         }
@@ -81,6 +75,20 @@ internal sealed class UpkeepRunner(
     /// <c>loop_wait</c>: two duties may use up their time, and the session still lives.
     /// </summary>
     internal static TimeSpan Longest(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
+
+    private async Task DoWithTimeoutAsync(NodeView v, Duty duty)
+    {
+        var longest = Longest(v.Settings);
+        using var limit = new CancellationTokenSource(longest, clock);
+        try
+        {
+            await Do(v, duty, limit.Token);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        {
+            Failed(duty, $"took longer than {longest.TotalSeconds} s");
+        }
+    }
 
     private async Task Do(NodeView v, Duty duty, CancellationToken limit)
     {
@@ -135,7 +143,7 @@ internal sealed class UpkeepRunner(
             case Duty.Checkpoint:
                 // Takes as long as it takes, beside everything else.
                 node.Apply(new CheckpointBegun());
-                background.Run(CheckpointAsync());
+                background.Run(CheckpointAsync(duty));
                 break;
             case Duty.ResumeReplay:
                 _notBefore[duty.Name] = Instant.Now(clock) + PausedReplayPause;
@@ -149,10 +157,14 @@ internal sealed class UpkeepRunner(
         }
     }
 
-    private async Task CheckpointAsync()
+    private async Task CheckpointAsync(Duty duty)
     {
-        var done = await postgres.CheckpointAsync(CheckpointLimit, CancellationToken.None);
-        Report(new Duty.Checkpoint(), done);
+        var done = await background.Faults.EvaluateAsync(
+            duty.Name,
+            () => postgres.CheckpointAsync(CheckpointLimit, CancellationToken.None),
+            StepResult.InternalError);
+        await background.Faults.BackOffAsync(duty.Name);
+        Report(duty, done);
         node.Report(new CheckpointEnded(done.Done));
     }
 
@@ -177,6 +189,11 @@ internal sealed class UpkeepRunner(
     private void Failed(Duty duty, string detail, TimeSpan pause)
     {
         UpkeepLog.UpkeepFailed(logger, duty.Name, detail);
+        RetryAfter(duty, pause);
+    }
+
+    private void RetryAfter(Duty duty, TimeSpan pause)
+    {
         _notBefore[duty.Name] = Instant.Now(clock) + pause;
         background.Run(TryAgainAsync(pause));
     }

@@ -69,6 +69,8 @@ internal static class OwnMetrics
     private static void WriteLoop(MetricsText metrics, LoopFigures figures)
     {
         metrics.Histogram("haagent_loop_seconds", "How long the HA loop was awake each time.", figures.Cycles);
+        metrics.Counter("haagent_internal_errors_total", "Unexpected exceptions in the HA loop that were retried.",
+            Number(figures.InternalErrors));
         metrics.Labelled("haagent_decisions_total", "counter", "Turns of the HA loop by the reason of their decision.", "reason",
             figures.Decisions.Select(decision => (decision.Key.ToString(), Number(decision.Value))));
         metrics.Labelled("haagent_last_handover_milliseconds", "gauge",

@@ -35,7 +35,8 @@ public class A_session
         var node = new LiveNode(Identity, wake);
         var announcer = new Announcer(new ScriptsThatListen(), new FixedSettings(HaSettings.Default), node);
         var runner = new UpkeepRunner(
-            new StoreThatConfirmsNothing(isSilent: false), new RunningPrimary(time), new NoPeers(), announcer, node, new Background(wake), time, NullLogger.Instance);
+            new StoreThatConfirmsNothing(isSilent: false), new RunningPrimary(time), new NoPeers(), announcer, node,
+            new Background(wake, new(time, NullLogger.Instance)), time, NullLogger.Instance);
         time.Run(TimeSpan.FromSeconds(1), () => runner.Start(Given.Replica(), [new Duty.WriteMember("{}")]));
         Assert.Equal("{}", node.State.UpkeepDone.MemberWritten);
         Assert.Null(node.State.UpkeepDone.SessionKeptAt);

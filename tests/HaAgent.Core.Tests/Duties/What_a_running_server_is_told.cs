@@ -68,7 +68,8 @@ public class What_a_running_server_is_told
         var node = new LiveNode(identity, wake);
         var runner = new UpkeepRunner(
             new StoreThatConfirmsNothing(isSilent: false), new RunningPrimary(time) { HangsOverConfiguration = true }, new NoPeers(),
-            new Announcer(new ScriptsThatListen(), new FixedSettings(HaSettings.Default), node), node, new Background(wake), time, NullLogger.Instance);
+            new Announcer(new ScriptsThatListen(), new FixedSettings(HaSettings.Default), node), node,
+            new Background(wake, new(time, NullLogger.Instance)), time, NullLogger.Instance);
         NodeView view = Given.Replica();
 
         time.Run(view.Settings.Ttl - view.Settings.LoopWait, () => runner.Start(view, [Due(Given.Primary())!, new Duty.KeepSession()]));

@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -29,14 +31,14 @@ internal sealed class VirtualNode : IDisposable
         _loop = new(new AgentParts
         {
             Identity = new(Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
-            Dcs = Store,
-            Postgres = Server,
-            Peers = Members,
+            Dcs = Faults.Wrap<IDcs>(Store),
+            Postgres = Faults.Wrap<IPostgresServer>(Server),
+            Peers = Faults.Wrap<IPeers>(Members),
             Guard = Guard,
             Promises = Promises,
-            Record = new NodeRecordInMemory(),
-            Scripts = Scripts,
-            Settings = Settings,
+            Record = Faults.Wrap<INodeRecordFile>(new NodeRecordInMemory()),
+            Scripts = Faults.Wrap<IOperatorScripts>(Scripts),
+            Settings = Faults.Wrap<ISettingsSource>(Settings),
             Board = Board,
             Mailbox = Mailbox,
             Clock = Time,
@@ -49,6 +51,7 @@ internal sealed class VirtualNode : IDisposable
     public static NodeName Self { get; } = new("a");
 
     public VirtualTime Time { get; } = new();
+    public FaultInjector Faults { get; } = new();
     public VirtualStore Store { get; }
     public RunningPrimary Server { get; }
     public GuardThatRemembers Guard { get; }
@@ -59,6 +62,9 @@ internal sealed class VirtualNode : IDisposable
     public ScriptsThatListen Scripts { get; } = new();
     public LinesOfTheLog Log { get; } = new();
     public StatusBoard Board { get; } = new();
+
+    /// <summary>The loop, after <see cref="Start"/>.</summary>
+    public Task Running { get; private set; } = Task.CompletedTask;
 
     public Timing InForce => Board.Latest!.Settings.Timing;
 
@@ -72,9 +78,8 @@ internal sealed class VirtualNode : IDisposable
 
     public void Start()
     {
-        Task? running = null;
-        Time.Run(TimeSpan.FromSeconds(1), () => running = _loop.RunAsync());
-        Assert.False(running!.IsCompleted, running.Exception?.ToString());
+        Time.Run(TimeSpan.FromSeconds(1), () => Running = _loop.RunAsync());
+        Assert.False(Running.IsCompleted, Running.Exception?.ToString());
     }
 
     /// <returns>The exit code of the process.</returns>

@@ -104,9 +104,10 @@ public class A_switchover_request
         var mailbox = new Mailbox(TimeProvider.System);
         var wake = new WakeUp();
         var node = new LiveNode(new(new("a"), "batman", "", "", null), wake);
-        var failsafe = new FailsafeEffects(new NoPeers(), new PromisesInMemory(), node, new(wake), TimeProvider.System, NullLogger.Instance);
+        var background = new Background(wake, new(TimeProvider.System, NullLogger.Instance));
+        var failsafe = new FailsafeEffects(new NoPeers(), new PromisesInMemory(), node, background, TimeProvider.System, NullLogger.Instance);
         var effects = new RequestEffects(
-            store, new FixedSettings(HaSettings.Default), mailbox, failsafe, jobs: null!, node, new(wake));
+            store, new FixedSettings(HaSettings.Default), mailbox, failsafe, jobs: null!, node, background);
         var ticket = mailbox.Post(new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null))!; // nothing else is in it
 
         effects.Admit(Given.Primary().Store(c => c with { Failover = c.Failover with { Version = new(99) } }), ticket.Id);

@@ -97,6 +97,7 @@ internal static class Deeds
     private static readonly ImmutableHashSet<Deed> Unreached =
     [
         .. Each<Decision.Exit>(NameTaken),
+        .. Each<Decision.Wait>(RuleFailed),
         .. Each<Decision.ClearFailover>(RequestLosesSlots),
         .. Each<Decision.NameCandidate>(RequestCandidateChosen),
         .. Each<Decision.Wait>(AnotherHasSlots),

@@ -13,6 +13,7 @@ namespace HaAgent.Simulation.Running;
 internal sealed class Watch
 {
     private const int DidNotSettle = 1006;
+    private const int InternalError = 1030;
 
     /// <summary>As the servers call who acts for the product.</summary>
     private const string Agent = "agent";
@@ -310,7 +311,7 @@ internal sealed class Watch
     private void OnEvent(string node, int id, Func<string> sentence)
     {
         _circles.Happened(node, id);
-        if (id == DidNotSettle)
+        if (id is DidNotSettle or InternalError)
         {
             _cluster.Violations.Add("rules", $"{node}: {sentence()}");
         }

@@ -71,7 +71,7 @@ public class Every_rule
     [Fact]
     public void Gives_one_of_the_reasons_and_no_reason_is_left_over() =>
         Assert.Equal(
-            Enum.GetValues<ReasonId>(),
+            Enum.GetValues<ReasonId>().Except([ReasonId.RuleFailed]), // no rule gives it: see FaultBarrierTests
             Examples.Select(example => example.Reason).Distinct().Order());
 
     [Fact]
