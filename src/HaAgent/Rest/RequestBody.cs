@@ -50,7 +50,7 @@ internal static class RequestBody
 
             document.Dispose();
         }
-        catch (JsonException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             // Not JSON, or not UTF-8: the same mistake as JSON that is no object.
         }
