@@ -22,6 +22,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private static readonly TimeSpan DiskAnswersWithin = TimeSpan.FromSeconds(5);
 
     private readonly ServerContext _context;
+    private readonly ParameterKnowledge _knowledge;
     private readonly Observer _observer;
     private readonly PostmasterStart _start;
     private readonly ConfigurationApply _apply;
@@ -40,7 +41,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private LocalPostgresServer(ServerContext context)
     {
         _context = context;
-        var knowledge = new ParameterKnowledge(context.Binary, context.DataDirectory);
+        var knowledge = _knowledge = new ParameterKnowledge(context.Binary, context.DataDirectory);
         _observer = new(context);
         var planner = new FilePlanner(context);
         _start = new(context, _observer, knowledge, planner);
@@ -85,6 +86,9 @@ public sealed class LocalPostgresServer : IPostgresServer
     /// <summary>What the configuration amounts to now.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
 
+    /// <summary>The server's parameter catalog as last read; null if no server has answered yet.</summary>
+    public IParameterCatalog? Catalog => _knowledge.Complete;
+
     /// <summary>Opens it, and looks at the server once. A server that runs already is taken over.</summary>
     /// <param name="dynamicConfig">The dynamic configuration known so far; empty if none.</param>
     /// <param name="postmasterLog">Of the postmaster's coming and going; null: the other one.</param>
@@ -103,6 +107,7 @@ public sealed class LocalPostgresServer : IPostgresServer
             PgLog.LeftoversEnded(log, left);
         }
 
+        await server._knowledge.LoadAsync().ConfigureAwait(false);
         await server._observer.LookAsync().ConfigureAwait(false);
         return server;
     }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 using HaAgent.Postgres.Config;
@@ -262,19 +261,9 @@ public sealed class PostgresEffectiveConfiguration
         var map = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (name, value) in node as JsonObject ?? [])
         {
-            // YAML's on, yes and true are one; the server reads them all, people read `on`.
-            if (value is JsonArray list)
+            if (value is JsonArray or JsonValue)
             {
-                map[name] = string.Join(", ", list.Select(ValueParsers.Text));
-            }
-            else if (value is JsonValue scalar)
-            {
-                map[name] = scalar.GetValueKind() switch
-                {
-                    JsonValueKind.True => "on",
-                    JsonValueKind.False => "off",
-                    _ => ValueParsers.Text(scalar) ?? "",
-                };
+                map[name] = ParameterValue.Text(value);
             }
         }
 

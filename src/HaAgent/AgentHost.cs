@@ -59,6 +59,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         _random = new(seed);
         _settings = settings;
         _settings.User = this;
+        _settings.Catalog = () => postgres.Catalog;
         _instance = instance;
         _postgres = postgres;
         var server = postgres.Configuration;
@@ -76,6 +77,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
             new(_identity.Name, _identity.Scope, _board, _dcs, _postgres, _mailbox, Clock, log, () => log.QueueLength, () => log.RecordsLost)
             {
                 StoreRoundTrips = () => _dcs.RoundTrips,
+                Catalog = () => postgres.Catalog,
             },
             options.Rest,
             settings.Publish);

@@ -25,6 +25,10 @@ internal static partial class HostLog
         Message = "Exception when setting dynamic_configuration: {Problem}; the old one stays in force")]
     public static partial void DynamicConfigurationRefused(ILogger logger, string problem);
 
+    [LoggerMessage(EventId = 6300, Level = LogLevel.Error,
+        Message = "Invalid setting in the dynamic configuration: {Problem} {Consequence}")]
+    public static partial void InvalidSetting(ILogger logger, string problem, string consequence);
+
     [LoggerMessage(EventId = 6007, Level = LogLevel.Error,
         Message = "{Setting} = {Value} is not supported by this version; "
             + "this node will not become leader while it is set: {HoldsBack}")]

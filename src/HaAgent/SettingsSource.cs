@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Core.Cluster;
@@ -18,8 +17,6 @@ namespace HaAgent;
 /// </remarks>
 internal sealed class SettingsSource : ISettingsSource
 {
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
-
     internal static readonly SafetyConstants OwnConstants = new()
     {
         LongestBeforeKill = GuardTimes.LongestBeforeKill,
@@ -32,7 +29,15 @@ internal sealed class SettingsSource : ISettingsSource
     private readonly ILogger _logger;
     private readonly SafetyConstants _constants;
     private AgentOptions _options;
-    private JsonObject _dynamic;
+    private CheckedConfig _dynamic;
+
+    /// <summary>The document from the DCS that <see cref="_dynamic"/> was made from; null before the first.</summary>
+    private JsonObject? _stored;
+    private IParameterCatalog? _catalog;
+
+    /// <summary>False while <see cref="_dynamic"/> may hold guesses in place of last good values.</summary>
+    private bool _hasLastGood;
+    private List<(string Problem, string Consequence)> _invalidLogged = [];
     private long _serial;
     private long _reloads;
     private bool _isSaved = true;
@@ -50,8 +55,21 @@ internal sealed class SettingsSource : ISettingsSource
         _options = options;
         _logger = logger;
         _constants = constants ?? OwnConstants;
-        _dynamic = DynamicConfigurationCache.Read(options.Postgres.DataDirectory) ?? options.Bootstrap.Dcs;
-        _current = Read(_dynamic, options.Local) switch
+        var cached = ReadCache();
+        if (cached is null && options.Bootstrap.Errors is [var error, ..])
+        {
+            throw error;
+        }
+
+        // With a cached copy the cluster exists, and an old mistake in bootstrap.dcs must not keep its agent down.
+        foreach (var notice in options.Bootstrap.Errors.Select(e => e.Message).Concat(options.Bootstrap.Warnings))
+        {
+            HostLog.Notice(logger, notice);
+        }
+
+        _dynamic = cached ?? new(options.Bootstrap.Dcs, []);
+        _hasLastGood = cached is not null && !cached.Critical.Any();
+        _current = Read(_dynamic.Document, options.Local) switch
         {
             HaSettingsReading.Accepted accepted => Noted(accepted),
             HaSettingsReading.Rejected rejected => throw new ConfigurationException(rejected.Problem),
@@ -61,6 +79,9 @@ internal sealed class SettingsSource : ISettingsSource
 
     /// <summary>Set once, before anything can change.</summary>
     public ISettingsUser? User { get; set; }
+
+    /// <summary>Returns the local server's parameter catalog, or null. Set once, before anything can change.</summary>
+    public Func<IParameterCatalog?> Catalog { get; set; } = static () => null;
 
     /// <summary>Raised on any thread when <see cref="Current"/> was replaced by a reload of the local files.</summary>
     public event Action? Changed;
@@ -73,7 +94,7 @@ internal sealed class SettingsSource : ISettingsSource
         {
             lock (_gate)
             {
-                return JsonText.Compact(_dynamic);
+                return JsonText.Compact(_dynamic.Document);
             }
         }
     }
@@ -92,22 +113,12 @@ internal sealed class SettingsSource : ISettingsSource
 
     public void Accept(ConfigDocument document)
     {
-        JsonObject? dynamic;
-        try
-        {
-            dynamic = JsonNode.Parse(document.Json, documentOptions: Strict) as JsonObject;
-        }
-        catch (JsonException)
-        {
-            dynamic = null;
-        }
-
+        var stored = DynamicDocument.Parse(document.Json);
         lock (_gate)
         {
-            if (dynamic is not null && !document.Loses(_current) && Swap(dynamic, _options.Local))
+            if (stored is not null && !document.Loses(_current))
             {
-                User?.Configure(_options.Postgres, Copy());
-                _isSaved = false;
+                Apply(stored, _dynamic.Document);
             }
         }
     }
@@ -131,13 +142,14 @@ internal sealed class SettingsSource : ISettingsSource
     {
         lock (_gate)
         {
-            if (!_isSaved)
+            var catalog = Catalog();
+            if (!_isSaved || (_stored is not null && catalog != _catalog))
             {
-                _isSaved = true;
-                var copy = Copy();
+                var isCatalogNew = catalog != _catalog;
+                (_isSaved, _catalog) = (true, catalog);
                 _background = AfterAsync(_background, () =>
                 {
-                    Save(copy);
+                    RecheckAndSave(isCatalogNew);
                     return Task.CompletedTask;
                 });
             }
@@ -210,15 +222,15 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    private JsonObject Copy() => (JsonObject)_dynamic.DeepClone();
+    private JsonObject Copy() => (JsonObject)_dynamic.Document.DeepClone();
 
     /// <returns>True when the settings were replaced.</returns>
-    private bool Swap(JsonObject dynamic, LocalConfiguration local, bool isReload = false)
+    private bool Swap(CheckedConfig dynamic, LocalConfiguration local, bool isReload = false)
     {
-        switch (Read(dynamic, local))
+        switch (Read(dynamic.Document, local))
         {
             case HaSettingsReading.Accepted accepted:
-                if (isReload || !JsonNode.DeepEquals(dynamic, _dynamic))
+                if (isReload || !JsonNode.DeepEquals(dynamic.Document, _dynamic.Document))
                 {
                     _serial++;
                     _reloads += isReload ? 1 : 0;
@@ -259,7 +271,82 @@ internal sealed class SettingsSource : ISettingsSource
             HostLog.Unsupported(_logger, setting.Name, setting.Value, setting.EndangersCommits);
         }
 
-        return accepted.Settings with { Serial = _serial, Reloads = _reloads, ApiUrl = _apiUrl };
+        LogInvalidSettings();
+        var settings = _dynamic.Annotate(accepted.Settings, _hasLastGood);
+        return settings with { Serial = _serial, Reloads = _reloads, ApiUrl = _apiUrl };
+    }
+
+    private void LogInvalidSettings()
+    {
+        var lines = _dynamic.Invalid.Select(setting => (setting.Message, Consequence(setting))).ToList();
+        foreach (var (problem, consequence) in lines.Except(_invalidLogged))
+        {
+            HostLog.InvalidSetting(_logger, problem, consequence);
+        }
+
+        _invalidLogged = lines;
+    }
+
+    private string Consequence(InvalidSetting setting) => setting switch
+    {
+        { IsBelowMinimum: true, Path: ["ttl" or "loop_wait" or "retry_timeout"] } => "It is raised to the minimum.",
+        _ when _hasLastGood => "The last good value stays in force.",
+        _ => "This member knows no last good value.",
+    };
+
+    private CheckedConfig? ReadCache() =>
+        DynamicConfigurationCache.Read(_options.Postgres.DataDirectory) is { } cached
+            ? CheckedConfig.Of(cached, _options.Bootstrap.Dcs)
+            : null;
+
+    /// <summary>Puts a document from the DCS in force, with its invalid values replaced.</summary>
+    private void Apply(JsonObject stored, JsonObject lastGood)
+    {
+        _catalog = Catalog();
+        if (Swap(CheckedConfig.Of(stored, lastGood, _catalog), _options.Local))
+        {
+            _stored = stored;
+            _hasLastGood |= _dynamic.Invalid.IsEmpty;
+            User?.Configure(_options.Postgres, Copy());
+            _isSaved = false;
+        }
+    }
+
+    /// <summary>Checks the stored document again with what a running server adds, and saves the result.</summary>
+    private void RecheckAndSave(bool isCatalogNew)
+    {
+        // A base backup brings the cached copy of its source, which has the last good values that a new member lacks.
+        var inherited = ReadCache();
+        JsonObject? toSave;
+        bool hasChanged;
+        lock (_gate)
+        {
+            var before = _current;
+            if (_stored is not null && !_hasLastGood && inherited is not null && !inherited.Critical.Any())
+            {
+                _hasLastGood = true;
+                Apply(_stored, inherited.Document);
+            }
+            else if (_stored is not null && isCatalogNew)
+            {
+                Apply(_stored, _dynamic.Document);
+            }
+
+            // After a restart, a saved guess would count as the last good value.
+            toSave = _hasLastGood || !_dynamic.Critical.Any() ? Copy() : null;
+            _isSaved = true;
+            hasChanged = !ReferenceEquals(before, _current);
+        }
+
+        if (hasChanged)
+        {
+            Changed?.Invoke();
+        }
+
+        if (toSave is not null)
+        {
+            Save(toSave);
+        }
     }
 
     private void Save(JsonObject dynamic)

@@ -56,7 +56,8 @@ public class Edit_config
             """, run.Out);
         Assert.Equal(
             """{"ttl":60,"loop_wait":10,"retry_timeout":10,"postgresql":{"parameters":{"work_mem":"8MB"}}}""", cluster["config"]);
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal(0, run.Code);
+        Assert.EndsWith("checked against a server's catalog (no member runs HaAgent)\n", run.Error, Ordinal);
     }
 
     [Theory]
@@ -90,16 +91,16 @@ public class Edit_config
     }
 
     [Theory]
-    [InlineData("ttl=on", """{"ttl":true,"loop_wait":10,"retry_timeout":10}""")]
-    [InlineData("ttl=yes", """{"ttl":true,"loop_wait":10,"retry_timeout":10}""")]
+    [InlineData("x=on", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":true}""")]
+    [InlineData("x=yes", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":true}""")]
     [InlineData("ttl='30'", """{"ttl":"30","loop_wait":10,"retry_timeout":10}""")] // another type is a change
     [InlineData("ttl=010", """{"ttl":8,"loop_wait":10,"retry_timeout":10}""")]
-    [InlineData("ttl=1e3", """{"ttl":"1e3","loop_wait":10,"retry_timeout":10}""")]
-    [InlineData("ttl=[1, a]", """{"ttl":[1,"a"],"loop_wait":10,"retry_timeout":10}""")]
+    [InlineData("x=1e3", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":"1e3"}""")]
+    [InlineData("x=[1, a]", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":[1,"a"]}""")]
     [InlineData("ttl=~", """{"loop_wait":10,"retry_timeout":10}""")]
     [InlineData("ttl=", """{"loop_wait":10,"retry_timeout":10}""")]
     [InlineData("a.b.c=x=y", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"a":{"b":{"c":"x=y"}}}""")]
-    [InlineData("ttl.sub=ü", """{"ttl":{"sub":"\u00fc"},"loop_wait":10,"retry_timeout":10}""")]
+    [InlineData("x.sub=ü", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":{"sub":"\u00fc"}}""")]
     [InlineData("postgresql.parameters.pg_stat_statements.max=5",
         """{"ttl":30,"loop_wait":10,"retry_timeout":10,"postgresql":{"parameters":{"pg_stat_statements.max":5}}}""")]
     public async Task Sets_a_value_at_a_path(string pair, string stored)

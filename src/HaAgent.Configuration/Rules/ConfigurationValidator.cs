@@ -47,6 +47,11 @@ public static class ConfigurationValidator
             validation.Add(refusal.Message);
         }
 
+        foreach (var error in BootstrapOptions.Read(configuration.Root).Errors)
+        {
+            validation.AddUnlessReported(error);
+        }
+
         // What else is wrong with a value that nobody has filled in is no news.
         var placeholders = Placeholder.PathsIn(configuration.Root);
         return [.. validation.Lines.Where(line => !placeholders.Any(path => line.StartsWith(path + " " + Placeholder.Text, StringComparison.Ordinal)))];

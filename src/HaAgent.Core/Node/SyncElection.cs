@@ -14,7 +14,12 @@ internal static class SyncElection
         IsInForce(v) && v.Cluster is { Sync.IsActive: true } && !Eligibility.IsDcsInDoubt(v);
 
     /// <summary>The settings make <c>/sync</c> count in an election.</summary>
-    public static bool IsInForce(NodeView v) => v.Settings.Sync.IsOn || v.Settings.Standby is not null;
+    public static bool IsInForce(NodeView v) => v.Settings.Sync.IsOn || v.Settings.Standby is not null
+        || IsModeInvalid(v);
+
+    // The last good value of a member that was down may be older than the one that the leader used.
+    private static bool IsModeInvalid(NodeView v) =>
+        v.Settings.InvalidSettings.Any(setting => setting.Path is ["synchronous_mode"]);
 
     public static bool IsNamed(SyncState sync, NodeName name) =>
         sync.Leader == name || sync.Voters.Any(voter => string.Equals(voter, name.Value, StringComparison.OrdinalIgnoreCase));

@@ -75,6 +75,9 @@ public sealed record HaSettings
     /// <remarks>A node that cannot keep a promise about commits must not become leader while it is asked for.</remarks>
     public System.Collections.Immutable.ImmutableArray<UnsupportedSetting> Unsupported { get; init; } = [];
 
+    /// <summary>The settings in the DCS that are invalid, and whose last good values are in force instead.</summary>
+    public System.Collections.Immutable.ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
+
     /// <summary>This member's own tags: local configuration, not the store's.</summary>
     public Tags Tags { get; init; } = Tags.None;
 

@@ -67,7 +67,7 @@ public static class HaSettingsReader
             RemoveDataDirectoryOnRewindFailure = Flag(postgresql["remove_data_directory_on_rewind_failure"]),
             RemoveDataDirectoryOnDivergedTimelines = Flag(postgresql["remove_data_directory_on_diverged_timelines"]),
             CopiesWithoutLeader = ReplicaMethod.Read(postgresql, _ => { }, StandbyCluster.In(document)).Any(method => method.NeedsNoSource), // the server's side tells of mistakes
-            PgCtlTimeout = Seconds(postgresql["pg_ctl_timeout"], defaults.PgCtlTimeout),
+            PgCtlTimeout = Seconds(postgresql["pg_ctl_timeout"], defaults.PgCtlTimeout, unit: "s"),
             Commands = commands,
             ScriptTimeout = scriptTimeout,
             Unsupported = UnsupportedSettings.In(document, commands),
@@ -80,9 +80,12 @@ public static class HaSettingsReader
     private static TimeSpan ScriptTimeout(JsonObject? own) => own?["script_timeout"] switch
     {
         null => HaSettings.Default.ScriptTimeout,
-        var given => ValueParsers.Integer(given, "s") is > 0 and <= int.MaxValue and var seconds
+        var given => ValueParsers.Integer(given, "s") is > 0 and <= DynamicSchema.LongestTimeout and var seconds
             ? TimeSpan.FromSeconds(seconds)
-            : throw new ConfigurationException("haagent.script_timeout", TextualForm.Of(given), "must be a number of seconds above 0."),
+            : throw new ConfigurationException(
+                "haagent.script_timeout",
+                TextualForm.Of(given),
+                $"must be a number of seconds above 0. The maximum is {DynamicSchema.LongestTimeout}."),
     };
 
     /// <summary>Every form of the bool parser; anything else counts as false.</summary>

@@ -65,7 +65,9 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     /// <param name="document">The dynamic configuration.</param>
     public static bool IsAnyLogical(JsonObject document) => StandbyCluster.In(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);
 
-    private static PermanentSlot? Read(string name, JsonNode? value)
+    internal static bool IsValidName(string name) => ValidName().IsMatch(name);
+
+    internal static PermanentSlot? Read(string name, JsonNode? value)
     {
         if (!Truthy.Is(value))
         {
@@ -93,6 +95,6 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
 
     private static string? Text(JsonObject entry, string name) => ValueParsers.Text(entry[name]) is { Length: > 0 } text ? text : null;
 
-    [GeneratedRegex("^[a-z0-9_]{1,63}$")]
+    [GeneratedRegex(@"^[a-z0-9_]{1,63}\z")]
     private static partial Regex ValidName();
 }

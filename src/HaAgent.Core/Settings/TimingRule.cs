@@ -105,7 +105,11 @@ public static class TimingRule
         [(long)timing.Ttl.TotalSeconds, (long)timing.LoopWait.TotalSeconds, (long)timing.RetryTimeout.TotalSeconds];
 
     /// <summary>An integer, also as text; a fraction in a number is cut off, as Patroni does it.</summary>
-    private static int? WholeSeconds(JsonNode? node)
+    /// <returns>Null also above <see cref="DynamicSchema.LongestTtl"/>.</returns>
+    internal static int? WholeSeconds(JsonNode? node) =>
+        Integer(node) is <= DynamicSchema.LongestTtl and var seconds ? seconds : null;
+
+    private static int? Integer(JsonNode? node)
     {
         var text = ValueParsers.Text(node)?.Trim();
         if (node is null || text is null || node.GetValueKind() is not (JsonValueKind.Number or JsonValueKind.String))

@@ -51,6 +51,7 @@ internal static partial class MemberRecordDuty
             UsableLogicalSlots = SlotCopies.UsableHere(v),
             Copied = v.Postgres.Copied,
             Trouble = Trouble.Of(v),
+            InvalidSettings = v.Settings.InvalidSettings,
             ReportsDcsRollback = v.State.Store.Rollback is not null,
             ClusterTimeline = v.State.Data.Record.HasNewerHistory ? default : v.State.Data.Record.ClusterTimeline,
             RollbackReports = v.HasLease() ? RollbackReports(v) : 0,

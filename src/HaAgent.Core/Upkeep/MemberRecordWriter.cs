@@ -50,6 +50,9 @@ public sealed record MemberRecordFields
     /// <summary>What this member cannot mend by itself, or has failed to so far, as a sentence; null: nothing.</summary>
     public string? Trouble { get; init; }
 
+    /// <inheritdoc cref="HaSettings.InvalidSettings"/>
+    public ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
+
     /// <inheritdoc cref="Cluster.Member.ReportsDcsRollback"/>
     public bool ReportsDcsRollback { get; init; }
 
@@ -71,6 +74,9 @@ public static class MemberRecordWriter
 {
     /// <summary>The feature of a member that can keep times below the peers' minimums.</summary>
     public const string ShortTimesFeature = "short-ttl";
+
+    /// <summary>Keeps the record small: it is rewritten in every cycle.</summary>
+    private const int MostInvalidSettings = 10;
 
     public static string Write(MemberRecordFields fields)
     {
@@ -144,6 +150,12 @@ public static class MemberRecordWriter
         if (fields.Trouble is { } trouble)
         {
             about["trouble"] = trouble;
+        }
+
+        if (!fields.InvalidSettings.IsEmpty)
+        {
+            var messages = fields.InvalidSettings.Take(MostInvalidSettings).Select(s => (JsonNode)s.Message);
+            about["invalid_settings"] = new JsonArray([.. messages]);
         }
 
         if (fields.ReportsDcsRollback)

@@ -52,6 +52,7 @@ internal sealed class EditConfigCommand : CtlCommand
 
         var before = StoredConfig.Parse(stored);
         var after = await EditAsync(ctl, args, name, before, stop).ConfigureAwait(false);
+        await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop).ConfigureAwait(false);
         if (StoredConfig.Same(before, after))
         {
             if (!args.Has(Quiet))

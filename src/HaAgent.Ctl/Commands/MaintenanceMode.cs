@@ -20,7 +20,7 @@ internal static class MaintenanceMode
         var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
         await using var store = ctl.Open(name);
         var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
-        if (ClusterConfig.Of(cluster).IsPaused == pause)
+        if (ClusterConfig.Of(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
         {
             throw new CtlException(pause ? "Cluster is already paused" : "Cluster is not paused");
         }

@@ -3,14 +3,13 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Settings;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Editing;
 
 /// <summary>The dynamic configuration between its stored form and the operator's.</summary>
 internal static class StoredConfig
 {
-    public static JsonObject Parse(ConfigDocument stored) => StoredJson.Object(stored.Json);
+    public static JsonObject Parse(ConfigDocument stored) => DynamicDocument.Parse(stored.Json) ?? [];
 
     /// <summary>Sorted keys, block style.</summary>
     public static string Yaml(JsonObject config) => Yaml11Writer.Block(config);

@@ -185,6 +185,7 @@ internal sealed class MemberTable
     private string Footer()
     {
         var footer = (_config.IsPaused ? " Maintenance mode: on\n" : "")
+            + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
             + string.Concat(_cluster.RecreatedSlots.Slots.Select(RecreatedSlotRemark))
             + string.Concat(_members.SelectMany(Remarks));
         if (_cluster.Failover is not { IsPresent: true, ScheduledAt: { } at } request)

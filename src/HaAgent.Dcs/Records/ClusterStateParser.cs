@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
@@ -43,7 +43,7 @@ public static class ClusterStateParser
         keys.Where(key => DcsKeys.CountsForMark(key.Name)).Select(key => key.ModRevision).DefaultIfEmpty().Max();
 
     private static ConfigDocument? ReadConfig(StoredKey key) =>
-        TolerantJson.Parse(key.Value, JsonValueKind.Object) is null ? null : new(key.Value, new(key.ModRevision));
+        DynamicDocument.Parse(key.Value) is null ? null : new(key.Value, new(key.ModRevision));
 
     private static ImmutableArray<Member> ReadMembers(IEnumerable<StoredKey> keys, ClusterState? earlier)
     {

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 
@@ -14,17 +13,15 @@ public static class DynamicConfigurationCache
 {
     private const string FileName = "patroni.dynamic.json";
 
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
-
     /// <returns>Null when there is none, or none that can be read as an object.</returns>
     public static JsonObject? Read(string dataDirectory)
     {
         try
         {
             var text = File.ReadAllText(Path.Combine(dataDirectory, FileName));
-            return JsonNode.Parse(text, documentOptions: Strict) as JsonObject;
+            return DynamicDocument.Parse(text);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return null;
         }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 
@@ -19,7 +18,7 @@ internal sealed record ParameterRow(
 /// From <c>pg_settings</c> after a server has answered (kept in a file beside it), otherwise from <c>postgres --describe-config</c>. That has no
 /// units and no lists of values, and leaves some parameters out. So then a value is checked only where that is safe.
 /// </remarks>
-internal sealed class ParameterCatalog
+internal sealed class ParameterCatalog : IParameterCatalog
 {
     /// <summary>Valid, but not listed by <c>--describe-config</c>.</summary>
     private static readonly HashSet<string> Unlisted = new(
@@ -46,6 +45,35 @@ internal sealed class ParameterCatalog
     public bool IsComplete { get; }
 
     public ParameterRow? Find(string name) => _rows.GetValueOrDefault(name);
+
+    public bool Contains(string name) => _rows.ContainsKey(name);
+
+    /// <summary>Rules out what <see cref="Transform"/> would drop or clamp. Needs a complete catalog.</summary>
+    public string? Check(string name, JsonNode value)
+    {
+        // The agent has its own, stricter limits for these, and translates their old names and values.
+        if (ControlledParameters.IsControlled(name))
+        {
+            return null;
+        }
+
+        if (Find(name) is not { } row)
+        {
+            var isAllowed = name.Contains('.', StringComparison.Ordinal) || RecoveryParameters.Contains(name);
+            return isAllowed ? null : "is not a parameter of this PostgreSQL version";
+        }
+
+        var text = ParameterValue.Text(value);
+        return row switch
+        {
+            { Context: "internal" } => "is read-only",
+            { Type: "bool" } when ValueParsers.Bool(text) is null => "must be on or off",
+            { Type: "enum" } when !IsAmong(row, text) => $"must be one of: {string.Join(", ", row.Values)}",
+            { Type: "integer" or "real" } when !IsInRange(row, text) =>
+                $"must be a number from {row.Minimum} to {row.Maximum}{(row.Unit is null ? "" : $" ({row.Unit})")}",
+            _ => null,
+        };
+    }
 
     public static ParameterCatalog FromServer(IEnumerable<ParameterRow> rows) => new(Index(rows), isComplete: true);
 
@@ -104,29 +132,23 @@ internal sealed class ParameterCatalog
     }
 
     /// <summary>Null when it was kept for another version, or is damaged.</summary>
-    public static ParameterCatalog? FromJson(string json, string key)
+    /// <param name="key">Null accepts any version.</param>
+    public static ParameterCatalog? FromJson(string json, string? key)
     {
-        try
-        {
-            if (JsonNode.Parse(json) is not JsonObject file || ValueParsers.Text(file["key"]) != key
-                || file["rows"] is not JsonArray rows)
-            {
-                return null;
-            }
-
-            return FromServer(rows.OfType<JsonArray>().Where(row => row.Count == 7).Select(row => new ParameterRow(
-                ValueParsers.Text(row[0]) ?? "",
-                ValueParsers.Text(row[1]) ?? "",
-                ValueParsers.Text(row[2]),
-                ValueParsers.Text(row[3]),
-                ValueParsers.Text(row[4]),
-                [.. (row[5] as JsonArray ?? []).Select(value => ValueParsers.Text(value) ?? "")],
-                ValueParsers.Text(row[6]) ?? "")));
-        }
-        catch (JsonException)
+        if (DynamicDocument.Parse(json) is not { } file || file["rows"] is not JsonArray rows
+            || (key is not null && ValueParsers.Text(file["key"]) != key))
         {
             return null;
         }
+
+        return FromServer(rows.OfType<JsonArray>().Where(row => row.Count == 7).Select(row => new ParameterRow(
+            ValueParsers.Text(row[0]) ?? "",
+            ValueParsers.Text(row[1]) ?? "",
+            ValueParsers.Text(row[2]),
+            ValueParsers.Text(row[3]),
+            ValueParsers.Text(row[4]),
+            [.. (row[5] as JsonArray ?? []).Select(value => ValueParsers.Text(value) ?? "")],
+            ValueParsers.Text(row[6]) ?? "")));
     }
 
     private string? Accept(string name, string value, Action<string> warn)
@@ -162,6 +184,10 @@ internal sealed class ParameterCatalog
         return row.Values.Contains(value, StringComparer.OrdinalIgnoreCase)
             || (takesBooleans && ValueParsers.Bool(value) is not null);
     }
+
+    private static bool IsInRange(ParameterRow row, string value) =>
+        ParameterValue.Number(value, row) is { } number
+        && !(number < Limit(row.Minimum) || number > Limit(row.Maximum));
 
     private static string? Clamped(ParameterRow row, string value, Action<string> warn)
     {

@@ -13,8 +13,25 @@ namespace HaAgent.Postgres.Config;
 internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirectory)
 {
     private volatile Known? _known;
+    private volatile ParameterCatalog? _complete;
+
+    /// <summary>The latest catalog from <c>pg_settings</c> of this data directory; null if there is none.</summary>
+    public ParameterCatalog? Complete => _complete;
 
     private string CacheFile => Path.Combine(dataDirectory, "haagent.parameters.json");
+
+    /// <summary>Reads the previous agent's catalog, to check the first configuration from the DCS.</summary>
+    public async Task LoadAsync()
+    {
+        try
+        {
+            _complete = ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile).ConfigureAwait(false), null);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The server is asked when it runs.
+        }
+    }
 
     /// <summary>For a server that is to be started from the program on disk.</summary>
     public async Task<ParameterCatalog> OfInstalledAsync(CancellationToken stop)
@@ -43,7 +60,7 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
         var version = (string)(await session.QueryAsync(PostgresQueries.Version).ConfigureAwait(false))[0][0]!; // always one row
         if (_known is { Catalog.IsComplete: true } known && known.Version == version)
         {
-            return known.Catalog;
+            return _complete = known.Catalog;
         }
 
         var rows = await session.QueryAsync(PostgresQueries.Parameters).ConfigureAwait(false);
@@ -56,6 +73,7 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
             [.. ((string?)row[5])?.Split('\n') ?? []],
             (string)row[6]!)));
         _known = new(version, catalog);
+        _complete = catalog;
         try
         {
             AtomicFile.Write(CacheFile, catalog.ToJson(version), AtomicFile.ModeFor(CacheFile, dataDirectory));

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
@@ -11,6 +13,15 @@ internal static class ParameterValue
 
     private static readonly (string Unit, double Factor)[] Seconds =
         [("d", 86400), ("h", 3600), ("min", 60), ("s", 1), ("ms", 0.001), ("us", 0.000001)];
+
+    /// <summary>A scalar or a list of scalars as it is written to <c>postgresql.conf</c>.</summary>
+    public static string Text(JsonNode value) => value.GetValueKind() switch
+    {
+        JsonValueKind.Array => string.Join(", ", value.AsArray().Select(ValueParsers.Text)),
+        JsonValueKind.True => "on",
+        JsonValueKind.False => "off",
+        _ => ValueParsers.Text(value) ?? "",
+    };
 
     /// <summary>In the parameter's base unit; null when it is no number, or has a unit that does not fit.</summary>
     public static double? Number(string value, ParameterRow row)

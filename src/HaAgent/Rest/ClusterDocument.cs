@@ -14,9 +14,9 @@ internal static class ClusterDocument
     private static readonly string[] AsStored =
         ["pending_restart", "pending_restart_reason", "scheduled_restart", "tags"];
 
-    public static byte[] Render(ClusterState cluster, string scope)
+    public static byte[] Render(ClusterState cluster, string scope, HaSettings? inForce)
     {
-        var modes = ClusterModes.From(cluster.Config);
+        var modes = ClusterModes.From(cluster.Config, inForce);
         var members = cluster.Members.OrderBy(member => member.Name.Value, StringComparer.Ordinal);
         var document = new JsonObject
         {

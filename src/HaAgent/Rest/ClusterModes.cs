@@ -1,5 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Settings;
 
@@ -10,35 +8,28 @@ internal sealed record ClusterModes(bool Synchronous, bool Quorum, bool StandbyC
 {
     public static readonly ClusterModes None = new(false, false, false, false, false);
 
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
-
-    public static ClusterModes From(ConfigDocument? config)
+    /// <param name="inForce">This agent's settings. They count while the stored document has invalid values.</param>
+    public static ClusterModes From(ConfigDocument? config, HaSettings? inForce)
     {
-        if (config is null)
+        if (config is null || DynamicDocument.Parse(config.Json) is not { } root)
         {
             return None;
         }
 
-        try
+        if (inForce is { InvalidSettings.IsEmpty: false, Sync: var sync })
         {
-            if (JsonNode.Parse(config.Json, documentOptions: Strict) is not JsonObject root)
-            {
-                return None;
-            }
+            var isQuorum = sync.Mode == SyncMode.Quorum;
+            return new(sync.IsOn, isQuorum, inForce.Standby is not null, inForce.Failsafe, inForce.Pause);
+        }
 
-            var standby = Core.Settings.StandbyCluster.In(root) is not null;
-            var mode = SyncSettings.ReadMode(root["synchronous_mode"]);
-            return new(
-                Synchronous: !standby && mode is SyncMode.On or SyncMode.Quorum,
-                Quorum: !standby && mode == SyncMode.Quorum,
-                StandbyCluster: standby,
-                Failsafe: ValueParsers.Bool(root["failsafe_mode"]) == true,
-                Pause: ValueParsers.Bool(root["pause"]) == true);
-        }
-        catch (JsonException)
-        {
-            return None;
-        }
+        var standby = Core.Settings.StandbyCluster.In(root) is not null;
+        var mode = SyncSettings.ReadMode(root["synchronous_mode"]);
+        return new(
+            Synchronous: !standby && mode is SyncMode.On or SyncMode.Quorum,
+            Quorum: !standby && mode == SyncMode.Quorum,
+            StandbyCluster: standby,
+            Failsafe: ValueParsers.Bool(root["failsafe_mode"]) == true,
+            Pause: ValueParsers.Bool(root["pause"]) == true);
     }
 
     /// <summary>The member is one of those whose confirmation a commit may wait for.</summary>

@@ -11,8 +11,10 @@ namespace HaAgent.Rest;
 /// <c>PATCH /config</c> and <c>PUT /config</c>: the dynamic configuration, written beside the loop, which sees it by
 /// its watch.
 /// </summary>
-internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoints status)
+internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoints status, ConfigValidator validator)
 {
+    public ConfigValidator Validator => validator;
+
     /// <summary>Merges, and writes only what changed and only over the version that was read.</summary>
     public async ValueTask<HttpReply> PatchAsync(JsonElement body, CancellationToken stop)
     {
@@ -29,7 +31,14 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         }
 
         var onlyPaused = merged.All(setting => setting.Key == "pause");
-        if (JsonObject.Create(body) is { } patch && MergePatch.Apply(merged, patch))
+        var patch = DynamicDocument.Parse(body) ?? [];
+        var isChanged = MergePatch.Apply(merged, patch);
+        if (validator.Reject(merged, patch) is { } rejection)
+        {
+            return rejection;
+        }
+
+        if (isChanged)
         {
             if (merged.Count == 0 && !onlyPaused)
             {
@@ -63,7 +72,12 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         }
 
         var stored = cluster.Config is { } config ? AsObject(config.Json) : null;
-        var given = JsonObject.Create(body);
+        var given = DynamicDocument.Parse(body) ?? [];
+        if (validator.Reject(given, given) is { } rejection)
+        {
+            return rejection;
+        }
+
         if (stored is null || !JsonNode.DeepEquals(stored, given))
         {
             var written = await dcs.WriteAsync(
@@ -85,15 +99,5 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
     private static HttpReply OutcomeIsUnknown() => HttpReply.Text(
         503, "The configuration store did not confirm the change: look at GET /config before repeating it");
 
-    private static JsonObject? AsObject(string json)
-    {
-        try
-        {
-            return JsonNode.Parse(json, documentOptions: RequestBody.Strict) as JsonObject;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
+    private static JsonObject? AsObject(string json) => DynamicDocument.Parse(json);
 }

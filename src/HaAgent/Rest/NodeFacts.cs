@@ -25,7 +25,7 @@ internal sealed class NodeFacts
         Cluster = cluster;
         _isStale = isStale;
         Reading = fresh ?? status.Postgres;
-        Modes = ClusterModes.From(cluster?.Config);
+        Modes = ClusterModes.From(cluster?.Config, status.Settings);
 
         // Patroni asks PostgreSQL only in these states. In all others only the state itself is known.
         var mayBeAsked = status.State is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting;

@@ -29,6 +29,7 @@ internal static class OwnMetrics
         metrics.Gauge("haagent_guard_state", "What the lease guard does.", Number(GuardState(status?.Guard)), "Values: 0=off, 1=watching, 2=missing, 3=fired");
         WriteSlots(metrics, status?.Postgres.Sql as SqlReading.Answered);
         WriteRecreatedSlots(metrics, status);
+        WriteInvalidSettings(metrics, status);
         metrics.Gauge("haagent_watchdog_state", "What the host's watchdog device does.", Number(WatchdogState(status?.Guard)),
             "Values: 0=not active, 1=active, 2=required and not usable");
         metrics.Gauge("haagent_commits_delayed", "Value is 1 while commits wait because no synchronous standby is left, and strict mode is on.",
@@ -51,6 +52,11 @@ internal static class OwnMetrics
     private static void WriteSlots(MetricsText metrics, SqlReading.Answered? sql) => metrics.Labelled(
         "haagent_slot_kept_bytes", "gauge", "WAL that a replication slot keeps for its reader.", "slot",
         (sql?.Slots ?? []).Where(slot => slot.Restart.IsKnown).Select(slot => (slot.Name, Number((long)(sql!.Position.Value - Math.Min(slot.Restart.Value, sql.Position.Value)))))); // there are slots
+
+    private static void WriteInvalidSettings(MetricsText metrics, NodeStatus? status) => metrics.Gauge(
+        "haagent_invalid_settings",
+        "Invalid settings in the dynamic configuration; haagentctl list names them.",
+        Number(status?.Settings.InvalidSettings.Length ?? 0));
 
     private static void WriteRecreatedSlots(MetricsText metrics, NodeStatus? status)
     {

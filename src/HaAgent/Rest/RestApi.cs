@@ -27,6 +27,9 @@ internal sealed record RestInputs(
     /// <summary>How long the store took to answer single requests since the start.</summary>
     public Func<DelayHistogram> StoreRoundTrips { get; init; } = static () => DelayHistogram.Empty;
 
+    /// <summary>Returns the local server's parameter catalog, or null.</summary>
+    public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
+
     /// <summary>How long a client may keep the server waiting. More than a second, as Kestrel looks once a second.</summary>
     public TimeSpan PatienceWithClients { get; init; } = HttpListener.UsualPatience;
 }
@@ -57,7 +60,7 @@ internal sealed class RestApi : IAsyncDisposable
         var store = new SharedQuestion<ClusterState>(ReadStoreAsync, () => answers.RetryTimeout, inputs.Clock, stop);
         var status = new StatusEndpoints(inputs.Name, inputs.Scope, answers, inputs.Dcs, new(answers, inputs.Postgres, inputs.Clock, stop), store,
             () => new(inputs.LogQueueLength(), inputs.LogRecordsLost(), inputs.StoreRoundTrips(), _tls.Current?.NotAfter));
-        var config = new ConfigEndpoints(inputs.Dcs, inputs.Clock, status);
+        var config = new ConfigEndpoints(inputs.Dcs, inputs.Clock, status, new(inputs.Catalog));
         var desk = new RequestDesk(inputs.Mailbox, inputs.Clock);
         var operators = new OperatorEndpoints(desk, inputs.Dcs, answers, status, inputs.Clock, _logger);
         _router = new(status, config, operators, new(desk, answers, inputs.Clock), new(inputs.Mailbox, answers, inputs.Clock), _logger);

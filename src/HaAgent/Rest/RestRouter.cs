@@ -48,7 +48,7 @@ internal sealed class RestRouter(
             ("PUT" or "PATCH", "config") => true,
             ("DELETE", "restart" or "switchover") => true,
             ("POST", "reload" or "restart" or "reinitialize" or "switchover" or "failover") => true,
-            ("POST", "check-promotion") => true,
+            ("POST", "check-promotion" or "check-config") => true,
             ("POST", "failsafe" or "sigterm" or "citus" or "mpp") => true,
             _ => false,
         };
@@ -78,6 +78,7 @@ internal sealed class RestRouter(
             (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false).ConfigureAwait(false),
             (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true).ConfigureAwait(false),
             (_, "check-promotion") => await operators.CheckPromotionAsync(request.Stop).ConfigureAwait(false),
+            (_, "check-config") => await WithBodyAsync(request, config.Validator.CheckAsync).ConfigureAwait(false),
             (_, "reload") => operators.Reload(),
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"), // and nothing else, as everywhere but on Windows
             (_, "failsafe") => await failsafe.AnswerAsync(request).ConfigureAwait(false),

@@ -60,7 +60,7 @@ internal sealed class StatusEndpoints(
         var document = _cluster;
         if (!ReferenceEquals(document?.Item1, cluster))
         {
-            _cluster = document = new(cluster, ClusterDocument.Render(cluster, scope));
+            _cluster = document = new(cluster, ClusterDocument.Render(cluster, scope, answers.Status?.Settings));
         }
 
         return HttpReply.Json(200, document!.Item2); // it is the one, or has just become it

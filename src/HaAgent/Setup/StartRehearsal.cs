@@ -43,9 +43,11 @@ internal static class StartRehearsal
         var postgres = ReadAll(local.Root, root => PostgresOptions.Read(root, local.Scope, local.Name.Value), mistakes);
         if (postgres is not null)
         {
-            var dynamic = local.Node("bootstrap.dcs") as JsonObject ?? [];
+            var bootstrap = BootstrapOptions.Read(local.Root);
+            var dynamic = bootstrap.Dcs;
             mistakes.AddRange(await ServerRehearsal.CheckAsync(postgres, dynamic, BoottimeTimeProvider.Instance, stop));
             warnings = [.. ServerRehearsal.Warnings(postgres, dynamic).Distinct().Select(warning => "warning: " + warning)];
+            warnings = warnings.AddRange(bootstrap.Warnings.Select(warning => "warning: " + warning));
         }
 
         if (WatchdogOptions.Read(local.Root) is { Mode: WatchdogMode.Required, Device: var device } && WatchdogDevice.WhyClosed(device) is { } why)

@@ -54,6 +54,10 @@ public sealed class The_validator : IDisposable
     [InlineData("log: text", "log text is not a dictionary")]
     [InlineData("bootstrap: {dcs: null}", "bootstrap.dcs  is not defined.")]
     [InlineData("bootstrap: {dcs: {ttl: 4}}", "bootstrap.dcs.ttl 4 didn't pass validation: Wrong value")]
+    [InlineData("bootstrap: {dcs: {ttl: 99999999}}",
+        "bootstrap.dcs.ttl = '99999999': must be a whole number of seconds from 5 to 86400.")]
+    [InlineData("bootstrap: {dcs: {postgresql: {parameters: {wal_level: foo}}}}",
+        "bootstrap.dcs.postgresql.parameters.wal_level = 'foo': must be replica or logical.")]
     [InlineData("bootstrap: {dcs: {loop_wait: x}}", "bootstrap.dcs.loop_wait x is not an integer")]
     [InlineData("bootstrap: {dcs: {maximum_lag_on_syncnode: -2}}", "bootstrap.dcs.maximum_lag_on_syncnode -2 didn't pass validation: Wrong value")]
     [InlineData("bootstrap: {dcs: {synchronous_mode: half}}",

@@ -53,6 +53,7 @@ public class Commands_of_operators
     [InlineData("90", 90)]
     [InlineData("\"2min\"", 120)]
     [InlineData("0", null)]
+    [InlineData("99999999", null)]
     [InlineData("\"soon\"", null)]
     public void Have_as_long_as_the_operator_says(string given, int? seconds)
     {

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Node;
+using HaAgent.Core.Settings;
 using HaAgent.Rest;
 using HaAgent.Rest.Http;
 using HaAgent.Testing;
@@ -40,7 +41,7 @@ internal sealed class RunningApi : IAsyncDisposable
     /// <param name="patience">With clients that keep it waiting; null: as long as for everybody.</param>
     public static async Task<RunningApi> StartAsync(
         NodeStatus? status = null, RestApiOptions? options = null, ILoggerFactory? logs = null, int queued = 0, int lost = 0,
-        TimeProvider? clock = null, TimeSpan? patience = null)
+        TimeProvider? clock = null, TimeSpan? patience = null, IParameterCatalog? catalog = null)
     {
         var board = new StatusBoard();
         if (status is not null)
@@ -55,6 +56,7 @@ internal sealed class RunningApi : IAsyncDisposable
             Nodes.Self, "demo", board, store, server, mailbox, clock ?? Clock, logs ?? NullLoggerFactory.Instance, () => queued, () => lost)
         {
             PatienceWithClients = patience ?? HttpListener.UsualPatience,
+            Catalog = () => catalog,
         };
         var api = await RestApi.StartAsync(inputs, options ?? Options, TestContext.Current.CancellationToken);
         return new(api, board, store, server, mailbox);

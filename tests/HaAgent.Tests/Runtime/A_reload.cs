@@ -86,14 +86,12 @@ public sealed class A_reload : IDisposable
     }
 
     [Fact]
-    public void Is_not_needed_for_what_the_store_holds_and_a_name_given_twice_there_counts_as_no_document()
+    public void Is_not_needed_for_what_the_store_holds_and_a_name_given_twice_there_has_its_last_value()
     {
         var settings = Open(Before);
         settings.Accept(new ConfigDocument("""{"ttl":40,"ttl":50}""", new(1)));
-        Assert.Empty(_witness.Calls);
-        settings.Accept(new ConfigDocument("""{"ttl":40}""", new(2)));
         Assert.Equal(["server"], _witness.Calls);
-        Assert.Equal(TimeSpan.FromSeconds(40), settings.Current.Ttl);
+        Assert.Equal(TimeSpan.FromSeconds(50), settings.Current.Ttl);
     }
 
     [Fact]

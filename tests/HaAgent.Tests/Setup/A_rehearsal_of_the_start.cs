@@ -49,8 +49,8 @@ public sealed class A_rehearsal_of_the_start : IDisposable
 
     /// <summary>The server starts all the same: a script that validates before it starts the agent must not end there.</summary>
     [Theory]
-    [InlineData("""{ "bootstrap": { "dcs": { "postgresql": { "create_replica_methods": ["wal_e"], "wal_e": { "command": "'" } } } } }""",
-        "warning: postgresql.wal_e.command = '(a command)': cannot be split into words")]
+    [InlineData("""{ "bootstrap": { "dcs": { "postgresql": { "parameters": { "max_connections": 20 } } } } }""",
+        "warning: bootstrap.dcs.postgresql.parameters.max_connections = '20': must be a whole number from 25")]
     [InlineData("""{ "postgresql": { "parameters": { "unix_socket_directories": "." } } }""",
         "warning: postgresql.parameters.unix_socket_directories = '.' is in the data directory")]
     [InlineData("""{ "watchdog": { "mode": "required", "device": "/nowhere/watchdog" } }""",

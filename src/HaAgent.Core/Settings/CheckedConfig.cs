@@ -1,0 +1,173 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Nodes;
+
+namespace HaAgent.Core.Settings;
+
+/// <summary>
+/// The result of validating a dynamic configuration. Writers reject <paramref name="Invalid"/>; agents use
+/// <paramref name="Document"/>.
+/// </summary>
+/// <param name="Document">
+/// A copy in which each invalid setting has its last good value, or is left out if it has none.
+/// </param>
+/// <param name="Invalid">In the order of the document.</param>
+public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSetting> Invalid)
+{
+    /// <summary>The invalid settings that decide who may be primary, so that a guessed value is not safe.</summary>
+    public IEnumerable<InvalidSetting> Critical => Invalid.Where(IsCritical);
+
+    /// <summary>Validates a document. Never throws, and changes none of its arguments.</summary>
+    /// <param name="lastGood">The configuration in force until now; null if there is none.</param>
+    /// <param name="catalog">Null if no server's catalog is known.</param>
+    public static CheckedConfig Of(JsonObject document, JsonObject? lastGood = null, IParameterCatalog? catalog = null)
+    {
+        var checker = new Checker(catalog);
+        var repaired = checker.Repair(document, lastGood, DynamicSchema.RootRule, []);
+        return new(repaired, [.. checker.Invalid]);
+    }
+
+    /// <summary>Adds the consequences of the invalid settings to what was read from <see cref="Document"/>.</summary>
+    /// <param name="hasLastGood">
+    /// False if the replacements are only this member's guess. With a <see cref="Critical"/> one, it must not lead.
+    /// </param>
+    public HaSettings Annotate(HaSettings settings, bool hasLastGood)
+    {
+        if (Invalid.IsEmpty)
+        {
+            return settings;
+        }
+
+        var guessed = (hasLastGood ? [] : Critical)
+            .Select(setting => new UnsupportedSetting($"the invalid {setting.Key}", "", EndangersCommits: true));
+        return settings with
+        {
+            InvalidSettings = Invalid,
+            KeptSlots = settings.KeptSlots.AddRange(Invalid.Select(SlotsMeantBy).OfType<KeptSlot>()),
+            Unsupported = settings.Unsupported.AddRange(guessed),
+        };
+    }
+
+    private static bool IsCritical(InvalidSetting setting) => !setting.IsBelowMinimum && setting.Path
+        is ["synchronous_mode" or "synchronous_mode_strict" or "synchronous_node_count" or "pause" or "failsafe_mode"]
+        or ["standby_cluster", ..] or ["postgresql"] or ["postgresql", "pre_promote"];
+
+    // Dropping a slot cannot be undone, so keep every slot that an invalid setting may refer to.
+    private static KeptSlot? SlotsMeantBy(InvalidSetting setting) => setting.Path switch
+    {
+        ["ignore_slots" or "slots" or "permanent_slots" or "permanent_replication_slots"] => KeptSlot.Any,
+        ["slots" or "permanent_slots" or "permanent_replication_slots", var name] => new(name),
+        _ => null,
+    };
+
+    private sealed class Checker(IParameterCatalog? catalog)
+    {
+        /// <summary>Far enough below the 64 levels that the JSON parser reads.</summary>
+        private const int DeepestValue = 24;
+
+        public List<InvalidSetting> Invalid { get; } = [];
+
+        public JsonObject Repair(
+            JsonObject section, JsonObject? lastGood, Func<string, SettingRule> ruleOf, ImmutableArray<string> parent)
+        {
+            var repaired = new JsonObject();
+            foreach (var (name, value) in section)
+            {
+                var (rule, path) = (ruleOf(name), parent.Add(name));
+                var previous = Find(lastGood, name, rule.IsParameter);
+                if (TryAccept(value, previous, rule, path, out var accepted))
+                {
+                    repaired[name] = accepted;
+                }
+                else if (previous is not null && IsStillGood(previous, rule, path, out accepted))
+                {
+                    repaired[name] = accepted;
+                }
+            }
+
+            return repaired;
+        }
+
+        private static JsonNode? Find(JsonObject? section, string name, bool ignoreCase) => ignoreCase
+            ? section?.LastOrDefault(pair => pair.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value
+            : section?[name];
+
+        // It may have been accepted before the catalog was known.
+        private bool IsStillGood(JsonNode value, SettingRule rule, ImmutableArray<string> path, out JsonNode? good) =>
+            new Checker(catalog).TryAccept(value, null, rule, path, out good);
+
+        private bool TryAccept(
+            JsonNode? value, JsonNode? previous, SettingRule rule, ImmutableArray<string> path, out JsonNode? accepted)
+        {
+            accepted = null;
+            if (Check(value, rule, path) is { } invalid)
+            {
+                Invalid.Add(invalid);
+
+                // Patroni members raise such a time to their minimum. All members must agree on it.
+                if (!(rule.IsTiming && invalid.IsBelowMinimum))
+                {
+                    return false;
+                }
+            }
+
+            if (value is not JsonObject section || rule.Children is null)
+            {
+                accepted = value?.DeepClone();
+                return true;
+            }
+
+            var before = Invalid.Count;
+            accepted = Repair(section, previous as JsonObject, rule.Children, path);
+            return !rule.IsAtomic || Invalid.Count == before;
+        }
+
+        private InvalidSetting? Check(JsonNode? value, SettingRule rule, ImmutableArray<string> path)
+        {
+            var hasCheckedChildren = value is JsonObject && rule.Children is not null;
+            if (!IsCleanText(path[^1]) || (!hasCheckedChildren && !IsClean(value, DeepestValue)))
+            {
+                return new(path, null, $"must be valid Unicode without NUL, nested at most {DeepestValue} levels deep");
+            }
+
+            if (value is null)
+            {
+                return rule.RejectsNull ? new(path, "null", rule.Requirement) : null;
+            }
+
+            if (!rule.Accepts(value))
+            {
+                return new(path, Describe(value, rule.ShowsValue), rule.Requirement)
+                {
+                    IsBelowMinimum = rule.IsBelowMinimum(value),
+                };
+            }
+
+            if (!rule.IsParameter || catalog is null || catalog.Check(path[^1], value) is not { } requirement)
+            {
+                return null;
+            }
+
+            // A misspelled name may hold a command. The catalog rules out no value of a string parameter.
+            return new(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
+        }
+
+        private static string Describe(JsonNode value, bool showsValue) => value switch
+        {
+            JsonObject => "(a mapping)",
+            JsonArray => "(a list)",
+            _ when showsValue => InvalidSetting.Printable(ValueParsers.Text(value) ?? ""),
+            _ => "(hidden)",
+        };
+
+        private static bool IsClean(JsonNode? value, int depth) => depth >= 0 && value switch
+        {
+            JsonObject mapping => mapping.All(pair => IsCleanText(pair.Key) && IsClean(pair.Value, depth - 1)),
+            JsonArray list => list.All(item => IsClean(item, depth - 1)),
+            _ => IsCleanText(ValueParsers.Text(value) ?? ""),
+        };
+
+        private static bool IsCleanText(string text) =>
+            !text.EnumerateRunes().Any(rune => rune.Value == 0 || rune == Rune.ReplacementChar);
+    }
+}

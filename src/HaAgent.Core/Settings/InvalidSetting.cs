@@ -1,0 +1,44 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+
+namespace HaAgent.Core.Settings;
+
+/// <summary>A value in the dynamic configuration that <see cref="CheckedConfig"/> rejects.</summary>
+/// <param name="Path">The keys from the root of the document.</param>
+/// <param name="Value">The value in printable form; null if it may contain a secret.</param>
+/// <param name="Requirement">What is allowed, such as <c>must be a boolean</c>.</param>
+public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, string Requirement)
+{
+    private const int LongestText = 64;
+
+    /// <summary>The value is well-formed but too low. Patroni's validator or start accepts such a value.</summary>
+    public bool IsBelowMinimum { get; init; }
+
+    /// <summary>The dotted path in printable form.</summary>
+    public string Key => string.Join('.', Path.Select(Printable));
+
+    /// <summary>One line without secrets: <c>wal_level = 'foo': must be replica or logical.</c></summary>
+    public string Message => ToException().Message;
+
+    /// <param name="prefix">The path of the document, with a final dot.</param>
+    public ConfigurationException ToException(string prefix = "") => new(prefix + Key, Value, Requirement + ".");
+
+    /// <summary>Whether a merge patch sets or removes this setting, or something below it.</summary>
+    public bool IsTouchedBy(JsonObject patch)
+    {
+        JsonNode? node = patch;
+        foreach (var name in Path)
+        {
+            if (node is not JsonObject section || !section.TryGetPropertyValue(name, out node))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Shortens a text, and escapes everything except printable ASCII.</summary>
+    internal static string Printable(string text) =>
+        JsonText.Quote(text.Length > LongestText ? text[..LongestText] + "..." : text)[1..^1];
+}

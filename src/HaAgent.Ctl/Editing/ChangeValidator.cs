@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
+using HaAgent.Ctl.Members;
+using HaAgent.Ctl.Rest;
+using HaAgent.Ctl.Store;
+
+namespace HaAgent.Ctl.Editing;
+
+/// <summary>Validates a change of the dynamic configuration before <c>edit-config</c> writes it to the DCS.</summary>
+internal static class ChangeValidator
+{
+    private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Only warns about invalid settings that the change does not touch.</summary>
+    /// <exception cref="CtlException">The change sets an invalid value.</exception>
+    public static async Task ValidateAsync(
+        CtlContext ctl, ClusterState cluster, JsonObject before, JsonObject after, CancellationToken stop)
+    {
+        var changes = DynamicDocument.Changes(before, after);
+        var invalid = CheckedConfig.Of(after).Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
+        if (invalid[true].Any())
+        {
+            throw Rejection(string.Join('\n', invalid[true].Select(setting => setting.Message)));
+        }
+
+        foreach (var setting in invalid[false])
+        {
+            ctl.Log.Warning($"The configuration still has an invalid setting: {setting.Message}");
+        }
+
+        if (ChangedParameters(changes) is { Count: > 0 } parameters)
+        {
+            await AskMembersAsync(ctl, cluster, new() { ["postgresql"] = parameters }, stop).ConfigureAwait(false);
+        }
+    }
+
+    private static CtlException Rejection(string lines) => new($"The configuration was not changed:\n{lines}");
+
+    private static JsonObject ChangedParameters(JsonObject changes)
+    {
+        var changed = new JsonObject();
+        foreach (var (name, value) in changes["postgresql"] as JsonObject ?? [])
+        {
+            var holdsParameters = name == "recovery_conf" || name.StartsWith("parameters", StringComparison.Ordinal);
+            if (holdsParameters && value is JsonObject section && section.Any(pair => pair.Value is not null))
+            {
+                changed[name] = section.DeepClone();
+            }
+        }
+
+        return changed;
+    }
+
+    /// <summary>This host may have no PostgreSQL, so a member checks the parameters against its catalog.</summary>
+    private static async Task AskMembersAsync(
+        CtlContext ctl, ClusterState cluster, JsonObject body, CancellationToken stop)
+    {
+        var failures = new List<string>();
+        foreach (var member in MemberSelection.LeaderFirst(cluster).Where(RunsHaAgent))
+        {
+            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "check-config", body, MemberTimeout, stop)
+                .ConfigureAwait(false);
+            switch (answer)
+            {
+                case ApiAnswer.Answered { Code: 200 }:
+                    return;
+                case ApiAnswer.Answered { Code: 422, Body: var lines }:
+                    throw Rejection(lines.TrimEnd());
+                default:
+                    failures.Add($"{member.Name}: {Describe(answer)}");
+                    break;
+            }
+        }
+
+        var reason = failures.Count == 0 ? "no member runs HaAgent" : string.Join("; ", failures);
+        ctl.Log.Warning($"The PostgreSQL parameters could not be checked against a server's catalog ({reason})");
+    }
+
+    private static bool RunsHaAgent(Member member) => StoredJson.Object(member.Raw).ContainsKey("haagent");
+
+    private static string Describe(ApiAnswer answer) => answer switch
+    {
+        ApiAnswer.Answered answered => FormattableString.Invariant($"status code={answered.Code}"),
+        ApiAnswer.Unreachable unreachable => unreachable.Why,
+        ApiAnswer.Silent silent => silent.Why,
+        _ => throw new System.Diagnostics.UnreachableException(),
+    };
+}

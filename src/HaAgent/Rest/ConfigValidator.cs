@@ -1,0 +1,40 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest;
+
+/// <summary>Validates dynamic configurations for the REST API, with the catalog of the local server.</summary>
+/// <param name="catalog">Returns null while this member has never reached its server.</param>
+internal sealed class ConfigValidator(Func<IParameterCatalog?> catalog)
+{
+    /// <summary>Invalid settings that a request does not touch pass, so that a cluster can always be paused.</summary>
+    /// <param name="document">The configuration that would be written.</param>
+    /// <param name="request">The body of the request.</param>
+    /// <returns>400 with one line for each invalid setting; null if the document may be written.</returns>
+    public HttpReply? Reject(JsonObject document, JsonObject request)
+    {
+        var invalid = CheckedConfig.Of(document, catalog: catalog()).Invalid;
+        return Rejection(400, [.. invalid.Where(setting => setting.IsTouchedBy(request))]);
+    }
+
+    /// <summary><c>POST /check-config</c>: validates a whole or partial document, and writes nothing.</summary>
+    /// <returns>200 if it is valid, 422 with one line for each invalid setting, 503 without a catalog.</returns>
+    public ValueTask<HttpReply> CheckAsync(JsonElement body, CancellationToken stop)
+    {
+        if (catalog() is not { } known)
+        {
+            return new(HttpReply.Text(503, "This member has not read the parameter catalog of its server yet"));
+        }
+
+        // Not 400: the caller must be able to tell this verdict from a request that was not understood.
+        var invalid = CheckedConfig.Of(DynamicDocument.Parse(body) ?? [], catalog: known).Invalid;
+        return new(Rejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid"));
+    }
+
+    // Plain text, because the lines quote the request.
+    private static HttpReply? Rejection(int code, IReadOnlyList<InvalidSetting> invalid) => invalid.Count == 0
+        ? null
+        : HttpReply.Text(code, string.Join('\n', invalid.Select(s => s.Message))) with { ContentType = "text/plain" };
+}

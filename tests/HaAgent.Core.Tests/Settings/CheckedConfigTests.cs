@@ -1,0 +1,89 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Tests.Loop;
+
+namespace HaAgent.Core.Tests.Settings;
+
+public class CheckedConfigTests
+{
+    [Theory]
+    [InlineData(DynamicConfigGen.Good)]
+    [InlineData("""{"ttl":"30","loop_wait":10.5,"pause":"ON","master_start_timeout":0,"unknown":{"a":[null]}}""")]
+    [InlineData("""{"standby_cluster":"","slots":[],"ignore_slots":{},"postgresql":null,"synchronous_mode":null}""")]
+    [InlineData("""{"standby_cluster":{"host":"a, fd00::1","port":"1,2","primary_slot_name":"","x":1}}""")]
+    [InlineData("""{"standby_cluster":{"host":"","port":null,"restore_command":"cp","recovery_min_apply_delay":""}}""")]
+    [InlineData("""{"slots":{"a":null,"b":{"database":"d","plugin":"p","cluster_type":"primary"}}}""")]
+    [InlineData("""{"postgresql":{"pg_hba":"a\nb","basebackup":["verbose",{"max-rate":"1M"}],"recovery_conf":{}}}""")]
+    [InlineData("""{"postgresql":{"create_replica_methods":["m"],"m":{"command":"m 'a b'","keep_data":true}}}""")]
+    [InlineData("""{"postgresql":{"parameters":{"wal_level":"hot_standby","wal_keep_segments":8,"a.b":["c",1]}}}""")]
+    public void Accepts_FormsThatPatroniAccepts(string json) => Assert.Empty(Check(json).Invalid);
+
+    [Theory]
+    [InlineData("""{"ttl":99999999}""", "ttl = '99999999': must be a whole number of seconds from 5 to 86400.")]
+    [InlineData("""{"ttl":null}""", "ttl = 'null': must be")]
+    [InlineData("""{"loop_wait":0}""", "loop_wait = '0': must be")]
+    [InlineData("""{"primary_start_timeout":1e999}""", "primary_start_timeout = '1e999': must be")]
+    [InlineData("""{"maximum_lag_on_failover":"1MB"}""", "maximum_lag_on_failover = '1MB': must be")]
+    [InlineData("""{"pause":"a\nb"}""", @"pause = 'a\nb': must be a boolean")]
+    [InlineData("""{"slots":{"a\n":null}}""", @"slots.a\n = 'null': is not a slot name")]
+    [InlineData("""{"standby_cluster":{"host":"h:5432"}}""", "standby_cluster.host = 'h:5432': must be")]
+    [InlineData("""{"standby_cluster":{"port":65536}}""", "standby_cluster.port = '65536': must be")]
+    [InlineData("""{"x":["\ud800"]}""", "x: must be valid Unicode")]
+    [InlineData("""{"postgresql":{"parameters":["secret"]}}""", "postgresql.parameters = '(a list)': must be a map")]
+    [InlineData("""{"postgresql":{"parameters":{"wal_level":"foo"}}}""", "postgresql.parameters.wal_level = 'foo'")]
+    [InlineData("""{"postgresql":{"pre_promote":"a 'secret"}}""", "postgresql.pre_promote = '(hidden)': must be")]
+    public void NamesKeyValueAndRequirement_WhenASettingIsInvalid(string json, string start) =>
+        Assert.StartsWith(start, Assert.Single(Check(json).Invalid).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData(
+        """{"standby_cluster":{"host":"old","port":1}}""",
+        """{"standby_cluster":{"host":"new","port":"x"}}""",
+        """{"standby_cluster":{"host":"old","port":1}}""")]
+    [InlineData("""{"ttl":60}""", """{"standby_cluster":{"host":"new","port":"x"}}""", "{}")]
+    [InlineData("""{"ttl":60}""", """{"ttl":3}""", """{"ttl":3}""")]
+    [InlineData("""{"ttl":60,"pause":true}""", """{"ttl":"x","loop_wait":2}""", """{"ttl":60,"loop_wait":2}""")]
+    public void ChoosesTheValuesInForce(string lastGood, string stored, string inForce) =>
+        Assert.Equal(inForce, JsonText.Compact(Check(stored, lastGood).Document));
+
+    [Theory]
+    [InlineData("""{"synchronous_mode":"qorum"}""", false, true)]
+    [InlineData("""{"standby_cluster":["h"]}""", false, true)]
+    [InlineData("""{"pause":"maybe"}""", false, true)]
+    [InlineData("""{"synchronous_mode":"qorum"}""", true, false)]
+    [InlineData("""{"ttl":"x","maximum_lag_on_failover":"1MB"}""", false, false)]
+    public void BarsTheMemberFromLeading_WhenItMustGuessACriticalSetting(string json, bool hasLastGood, bool isBarred)
+    {
+        var view = Given.Replica().Settings(settings => Check(json).Annotate(settings, hasLastGood));
+        Assert.Equal(isBarred, WhyNotLead.Barred(view) is not null);
+    }
+
+    [Fact]
+    public void ObeysTheSyncKey_WhenTheLastGoodModeMayBeStale()
+    {
+        var view = Given.Replica("c").Synchronous(0, "b").Settings(s => s with { Sync = SyncSettings.Off });
+        Assert.False(SyncElection.MayLackCommits(view));
+        view.Settings(settings => Check("""{"synchronous_mode":"qorum"}""").Annotate(settings, hasLastGood: true));
+        Assert.True(SyncElection.MayLackCommits(view));
+    }
+
+    [Theory]
+    [InlineData("""{"slots":{"x":{"type":"logical"}}}""", "x")]
+    [InlineData("""{"slots":["x"]}""", null)]
+    [InlineData("""{"ignore_slots":"x"}""", null)]
+    public void KeepsSlots_ThatAnInvalidSettingMayMean(string json, string? name) =>
+        Assert.Equal([new KeptSlot(name)], Check(json).Annotate(HaSettings.Default, hasLastGood: true).KeptSlots);
+
+    [Fact]
+    public void KeepsThePrimary_WithTheLongestTimes()
+    {
+        const string Longest = """{"ttl":86400,"loop_wait":86400,"retry_timeout":43199}""";
+        Assert.Empty(Check(Longest).Invalid);
+        using var node = new VirtualNode("""{"ttl":30}""").Started();
+        node.Time.Run(TimeSpan.FromMinutes(2), () => node.Store.Write(Longest));
+        Assert.Equal((TimeSpan.FromDays(1), null), (node.Store.KeyTtl, node.Server.EndedAt));
+    }
+
+    private static CheckedConfig Check(string json, string lastGood = "{}") =>
+        CheckedConfig.Of(DynamicDocument.Parse(json)!, DynamicDocument.Parse(lastGood));
+}

@@ -1,0 +1,13 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Tests.Given;
+
+/// <summary>A catalog that rules out only a <c>work_mem</c> that is not a size.</summary>
+internal sealed class WorkMemCatalog : IParameterCatalog
+{
+    public bool Contains(string name) => true;
+
+    public string? Check(string name, JsonNode value) =>
+        name == "work_mem" && ValueParsers.Integer(value, "kB") is null ? "must be a size" : null;
+}
