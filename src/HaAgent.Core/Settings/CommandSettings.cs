@@ -1,0 +1,147 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace HaAgent.Core.Settings;
+
+/// <summary>Finds the settings of a dynamic configuration that run commands or load code.</summary>
+/// <remarks>
+/// In <c>postgresql</c> and <c>standby_cluster</c> every key counts unless it is known to be harmless, because any
+/// key can be the section of a replica creation method. docs/adr/0034-rest-access-control.md gives the reasons.
+/// </remarks>
+public static partial class CommandSettings
+{
+    private const string StandbySection = "standby_cluster";
+
+    private static readonly string[] HarmlessExtensions = ["auto_explain", "pg_stat_statements", "pgaudit"];
+
+    private static readonly string[] KnownOutputPlugins =
+        ["pgoutput", "test_decoding", "wal2json", "decoderbufs", "pglogical_output"];
+
+    /// <param name="document">The dynamic configuration; null: there is none.</param>
+    public static IEnumerable<CommandSetting> In(JsonObject? document) =>
+        document is null ? [] : Find(document, []);
+
+    /// <summary>The command settings that were added, changed or removed.</summary>
+    /// <remarks>Removing all of <c>standby_cluster</c> does not count: that is <c>promote-cluster</c>.</remarks>
+    public static IEnumerable<CommandSetting> Changed(JsonObject? before, JsonObject after)
+    {
+        var isPromotion = after[StandbySection] is null;
+        var removed = In(before)
+            .Where(setting => !setting.IsIn(after))
+            .Where(setting => !(isPromotion && setting.Path[0] == StandbySection));
+        return In(after).Where(setting => !setting.IsIn(before)).Concat(removed);
+    }
+
+    /// <summary>A copy of the document without some of its command settings.</summary>
+    public static JsonObject Without(JsonObject document, IEnumerable<CommandSetting> settings)
+    {
+        var copy = document.DeepClone().AsObject();
+        foreach (var setting in settings)
+        {
+            var section = setting.SectionIn(copy);
+            section?.Remove(setting.Path[^1]);
+            if (section is not null && IsSlotPlugin(setting.Path))
+            {
+                // Otherwise it would describe a physical slot, and the logical slot of that name would be dropped.
+                section["type"] = "logical";
+            }
+        }
+
+        if (StandbyCluster.In(document) is not null && StandbyCluster.In(copy) is null)
+        {
+            // A section without a source does not count, and the standby cluster would promote itself.
+            copy[StandbySection]!["restore_command"] = "exit 1";
+        }
+
+        return copy;
+    }
+
+    internal static bool IsParameterSection(string key) =>
+        key is "parameters" or "parameters_primary" or "parameters_replica" or "parameters_standby_leader";
+
+    private static IEnumerable<CommandSetting> Find(JsonObject section, ImmutableArray<string> sectionPath)
+    {
+        foreach (var (key, value) in section)
+        {
+            var path = sectionPath.Add(key);
+            if (value is JsonObject inner && IsCheckedByKey(path))
+            {
+                foreach (var setting in Find(inner, path))
+                {
+                    yield return setting;
+                }
+            }
+            else if (value is not null && !IsHarmless(path, value))
+            {
+                yield return new CommandSetting(path, value);
+            }
+        }
+    }
+
+    private static bool IsCheckedByKey(ImmutableArray<string> path) => path switch
+    {
+        ["postgresql" or StandbySection] => true,
+        ["postgresql", var key] => key is "callbacks" or "recovery_conf" || IsParameterSection(key),
+        [_] or [_, _] => IsSlotSection(path[0]),
+        _ => false,
+    };
+
+    private static bool IsHarmless(ImmutableArray<string> path, JsonNode value) => path switch
+    {
+        ["postgresql" or StandbySection] => !Truthy.Is(value),
+        ["postgresql", var key] => IsHarmlessSwitch(key) && value is JsonValue,
+        ["postgresql", var section, var name] when IsParameterSection(section) => IsHarmlessParameter(name, value),
+        ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInert(value),
+        [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInert(value),
+        ["postgresql" or StandbySection, ..] => false,
+        _ => !IsSlotPlugin(path) || KnownOutputPlugins.Contains(ValueParsers.Text(value)),
+    };
+
+    private static bool IsHarmlessSwitch(string key) =>
+        key is "use_slots" or "use_pg_rewind" or "use_unix_socket" or "use_unix_socket_repl" or "pg_ctl_timeout"
+            or "remove_data_directory_on_rewind_failure" or "remove_data_directory_on_diverged_timelines";
+
+    private static bool IsHarmlessParameter(string name, JsonNode value)
+    {
+        if (!ParameterName().IsMatch(name) || CodeOrPathParameter().IsMatch(name) || !IsInert(value))
+        {
+            return false;
+        }
+
+        // The name of an extension's parameter says nothing: plperl.on_init runs code.
+        return name.Split('.') is not [var extension, _]
+            || HarmlessExtensions.Contains(extension, StringComparer.OrdinalIgnoreCase)
+            || ValueParsers.Bool(value) is not null
+            || NumberWithUnit().IsMatch(ValueParsers.Text(value) ?? "");
+    }
+
+    /// <summary>It cannot end its line or its quotes in postgresql.conf, whichever agent writes that file.</summary>
+    private static bool IsInert(JsonNode? value)
+    {
+        if (value is JsonArray items)
+        {
+            return items.All(IsInert);
+        }
+
+        return ValueParsers.Text(value) is { } text && !text.Any(c => c == '\'' || char.IsControl(c));
+    }
+
+    private static bool IsSlotSection(string key) =>
+        key is "slots" or "permanent_slots" or "permanent_replication_slots";
+
+    /// <summary>PostgreSQL loads an output plugin as a shared library, from any path.</summary>
+    private static bool IsSlotPlugin(ImmutableArray<string> path) =>
+        path is [var section, _, "plugin"] && IsSlotSection(section);
+
+    [GeneratedRegex(@"\A[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)?\z")]
+    private static partial Regex ParameterName();
+
+    [GeneratedRegex(
+        @"\A(include|unix_socket_)|(command|library|libraries|provider|conninfo|path|file|filename|dir|directory)\z",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex CodeOrPathParameter();
+
+    [GeneratedRegex(@"\A-?[0-9]+(\.[0-9]+)? ?[A-Za-z]{0,3}\z")]
+    private static partial Regex NumberWithUnit();
+}

@@ -1,0 +1,171 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+
+namespace HaAgent.Core.Settings;
+
+/// <summary>Hides secrets in settings from the log and from unauthenticated readers.</summary>
+/// <remarks>
+/// A secret can be any argument of a command. So a command is shown only if all of its arguments are known to be
+/// something else, and is otherwise hidden as a whole.
+/// </remarks>
+public static partial class SecretMask
+{
+    /// <summary>What is shown instead. In a shell it is a syntax error, so it can never run.</summary>
+    public const string Text = "<masked>";
+
+    private const RegexOptions AnyCase = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
+
+    /// <summary>A copy of the dynamic configuration with its secrets masked.</summary>
+    public static JsonObject Apply(JsonObject document) => Mask(document, [])!.AsObject();
+
+    /// <summary>The value of a PostgreSQL parameter, masked if it may hold a secret.</summary>
+    public static string Parameter(string name, string value) => MaskText(["postgresql", "parameters", name], value);
+
+    /// <summary>The command if it holds only programs, paths and well-known options; otherwise the mask.</summary>
+    public static string Command(string command)
+    {
+        var isProgram = true;
+        foreach (var word in command.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (word is "&&" or "||" or "|" or ";")
+            {
+                isProgram = true;
+                continue;
+            }
+
+            if (!PlainArgument().IsMatch(word) && !(isProgram && ProgramName().IsMatch(word)))
+            {
+                return Text;
+            }
+
+            isProgram = false;
+        }
+
+        return command;
+    }
+
+    /// <summary>Masks the credentials in URLs, and the rest of a line after a key such as <c>password=</c>.</summary>
+    public static string InText(string text) =>
+        SecretAssignment().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
+
+    /// <summary>Puts the stored values back where a client has returned their masked form.</summary>
+    /// <param name="given">The new document. It is changed in place.</param>
+    /// <param name="stored">The current document; null: there is none.</param>
+    /// <returns>Null, or the dotted path of a mask that stands for no stored value.</returns>
+    public static string? Restore(JsonObject given, JsonObject? stored) => RestoreSection(given, stored, []);
+
+    public static bool IsIn(JsonNode? node) => node switch
+    {
+        JsonObject map => map.Any(pair => IsIn(pair.Value)),
+        JsonArray items => items.Any(IsIn),
+        _ => ValueParsers.Text(node)?.Contains(Text, StringComparison.Ordinal) == true,
+    };
+
+    private static JsonNode? Mask(JsonNode? node, ImmutableArray<string> path) => node switch
+    {
+        null => null,
+        JsonObject map => new JsonObject(
+            map.Select(pair => KeyValuePair.Create(pair.Key, Mask(pair.Value, path.Add(pair.Key))))),
+        JsonArray items => new JsonArray([.. items.Select(item => Mask(item, path))]),
+        _ when node.GetValueKind() == JsonValueKind.String => MaskText(path, node.GetValue<string>()),
+        _ when node.GetValueKind() == JsonValueKind.Number && IsSecretKey(path[^1]) => Text,
+        _ => node.DeepClone(),
+    };
+
+    private static string MaskText(ImmutableArray<string> path, string text)
+    {
+        if (text.Length == 0 || ValueParsers.Bool(text) is not null)
+        {
+            return text;
+        }
+
+        if (IsCommand(path))
+        {
+            return Command(text);
+        }
+
+        var isUnknownArgument = IsMethodOption(path) && !PlainArgument().IsMatch(text);
+        return isUnknownArgument || IsSecretKey(path[^1]) ? Text : InText(text);
+    }
+
+    private static bool IsCommand(ImmutableArray<string> path) =>
+        path is ["postgresql", "callbacks" or "pre_promote" or "before_stop", ..]
+        || path[^1].EndsWith("command", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The keys in the section of a replica creation method become arguments of its command.</summary>
+    private static bool IsMethodOption(ImmutableArray<string> path) =>
+        path is ["postgresql", not ("recovery_conf" or "basebackup" or "rewind" or "bin_name") and var section, _, ..]
+        && !CommandSettings.IsParameterSection(section);
+
+    private static bool IsSecretKey(string key) =>
+        SecretKey().IsMatch(key) && !key.Equals("password_encryption", StringComparison.OrdinalIgnoreCase);
+
+    private static string? RestoreSection(JsonObject given, JsonObject? stored, ImmutableArray<string> sectionPath)
+    {
+        foreach (var (key, value) in given.Where(pair => IsIn(pair.Value)).ToList())
+        {
+            var path = sectionPath.Add(key);
+            var original = stored?[key];
+            if (JsonNode.DeepEquals(Mask(original, path), value))
+            {
+                given[key] = original?.DeepClone();
+                continue;
+            }
+
+            var unknown = value switch
+            {
+                JsonObject section => RestoreSection(section, original as JsonObject, path),
+                JsonArray items when RestoreItems(items, original as JsonArray ?? [], path) => null,
+                _ => CommandSetting.Name(path),
+            };
+            if (unknown is not null)
+            {
+                return unknown;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Matches by content, not by index, so that lines can be inserted and removed.</summary>
+    private static bool RestoreItems(JsonArray given, JsonArray stored, ImmutableArray<string> path)
+    {
+        var unused = stored.Select(item => (Original: item, Shown: Mask(item, path))).ToList();
+        foreach (var index in Enumerable.Range(0, given.Count).Where(index => IsIn(given[index])))
+        {
+            var match = unused.FindIndex(item => JsonNode.DeepEquals(item.Shown, given[index]));
+            if (match < 0)
+            {
+                return false;
+            }
+
+            given[index] = unused[match].Original?.DeepClone();
+            unused.RemoveAt(match);
+        }
+
+        return true;
+    }
+
+    [GeneratedRegex(@"\A[A-Za-z0-9_./-]+\z")]
+    private static partial Regex ProgramName();
+
+    [GeneratedRegex("""
+        \A(
+            (--config=)? ["']? (\.{0,2}/|%[fpr]) ([A-Za-z0-9_./-]|%[fpr])* ["']?  # a path or a placeholder
+            | -[A-Za-z] | [.!<>]
+            | --stanza=[A-Za-z0-9_-]+ | archive-(push|get) | wal-(push|fetch)     # pgBackRest and WAL-G
+        )\z
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
+    private static partial Regex PlainArgument();
+
+    [GeneratedRegex(@"pass(word|wd|phrase)|secret|token|credential|(key|pass|pwd|conninfo|connstring|dsn)\z", AnyCase)]
+    private static partial Regex SecretKey();
+
+    [GeneratedRegex(@"(?<key>(pass(word|wd|phrase)|pwd|secret|token|_key)\w{0,32}\s{0,8}=).*", AnyCase)]
+    private static partial Regex SecretAssignment();
+
+    [GeneratedRegex(@"(?<=://)[^\s/]+(?=@)")]
+    private static partial Regex UrlCredentials();
+}
