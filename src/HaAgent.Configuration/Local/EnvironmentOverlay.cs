@@ -74,6 +74,8 @@ internal sealed record EnvironmentOverlay(
             "GUARD" when variable.IsOwn => new VariableTarget("haagent.guard", VariableType.Text),
             "RUN_DIR" when variable.IsOwn => new VariableTarget("haagent.run_dir", VariableType.Text),
             "SCRIPT_TIMEOUT" when variable.IsOwn => new VariableTarget("haagent.script_timeout", VariableType.Text),
+            "COMMANDS_FROM_DCS" or "ALLOW_UNAUTHENTICATED_COMMANDS" when variable.IsOwn =>
+                new VariableTarget("haagent." + name.ToLowerInvariant(), VariableType.Text),
             "KUBERNETES_RETRIABLE_HTTP_CODES" => new VariableTarget("kubernetes.retriable_http_codes", VariableType.List),
             _ => EnvironmentNames.Fixed.GetValueOrDefault(name),
         };

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Model;
 using HaAgent.Core.Replication;
@@ -100,6 +101,11 @@ public sealed class LocalConfiguration
                 ? "Config is empty. Give the path of a YAML file, or set PATRONI_ or HAAGENT_ variables."
                 : $"Config is empty. '{path}' does not hold any setting or does not exist: give the path of a YAML "
                     + "file.");
+        }
+
+        if (!pathExists && overlay.Inline is not null)
+        {
+            SecurityKeys.CheckHiddenVariables(overlay.Patch, root, overlay.InlineName);
         }
 
         if (ValueParsers.Text(root["name"]) == SyncNames.Placeholder)

@@ -29,6 +29,7 @@ public sealed record RestApiOptions
     /// <summary>Networks, addresses and host names as configured, unresolved; empty: no restriction.</summary>
     public ImmutableArray<string> Allowlist { get; init; } = [];
     public bool AllowlistIncludeMembers { get; init; }
+    public CommandPolicy Commands { get; init; } = new();
     public ImmutableArray<KeyValuePair<string, string>> HttpExtraHeaders { get; init; } = [];
 
     /// <summary>Under TLS: <see cref="HttpExtraHeaders"/> with those of <c>https_extra_headers</c> over them.</summary>
@@ -44,7 +45,9 @@ public sealed record RestApiOptions
     /// <summary>Values that were not understood and what is used instead.</summary>
     public ImmutableArray<string> Notices { get; init; } = [];
 
-    /// <exception cref="ConfigurationException"><c>listen</c> is missing or malformed; half a pair of credentials.</exception>
+    /// <exception cref="ConfigurationException">
+    /// <c>listen</c> is missing or malformed, or a security setting cannot be understood.
+    /// </exception>
     public static RestApiOptions Read(JsonObject root)
     {
         var section = root["restapi"] as JsonObject ?? [];
@@ -57,7 +60,8 @@ public sealed record RestApiOptions
         var (host, port) = ValueParsers.HostAndPort(listen, defaultPort: null) ?? throw ConfigurationException.WithText(
             "restapi.listen", listen, "Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got "
                 + $"\"{listen}\"");
-        RequireBothOrNone(section);
+        var credentials = RestAccessReader.Credentials(section);
+        SecurityKeys.Check(root);
 
         var notices = ImmutableArray.CreateBuilder<string>();
         var headers = Headers(section, "http_extra_headers", notices);
@@ -66,30 +70,18 @@ public sealed record RestApiOptions
             ListenHost = host,
             ListenPort = port,
             ConnectAddress = ValueParsers.Text(section["connect_address"]) is { Length: > 0 } address ? address : listen,
-            Authentication = BasicCredentials.Read(section),
-            Allowlist = [.. ValueParsers.List(section["allowlist"])],
-            AllowlistIncludeMembers = ValueParsers.Bool(section["allowlist_include_members"]) ?? false,
+            Authentication = credentials,
+            Allowlist = RestAccessReader.Allowlist(section),
+            AllowlistIncludeMembers = RestAccessReader.Switch(section, "restapi", "allowlist_include_members") ?? false,
+            Commands = CommandPolicy.Read(root),
             HttpExtraHeaders = headers,
             HttpsExtraHeaders = Over(headers, Headers(section, "https_extra_headers", notices)),
-            Tls = RestTlsOptions.Read(section, notices),
+            Tls = RestTlsOptions.Read(section),
             ServerTokens = Tokens(section["server_tokens"], notices),
             RequestQueueSize = Within(section["request_queue_size"], 5, 0, 4096),
             ThreadPoolSize = Within(section["thread_pool_size"], 5, 5, 1024),
             Notices = notices.ToImmutable(),
         };
-    }
-
-    /// <summary>With one of the two Patroni asks nobody for a password; the operator surely meant otherwise.</summary>
-    private static void RequireBothOrNone(JsonObject section)
-    {
-        if (section["authentication"] is JsonObject given
-            && Truthy.Is(given["username"]) != Truthy.Is(given["password"]))
-        {
-            var missing = Truthy.Is(given["username"]) ? "password" : "username";
-            throw new ConfigurationException(
-                $"restapi.authentication.{missing}", null, "is not set. Give both username and password, or remove "
-                    + "the section.");
-        }
     }
 
     private static ImmutableArray<KeyValuePair<string, string>> Over(

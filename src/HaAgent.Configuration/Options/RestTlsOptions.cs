@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 
@@ -34,45 +33,54 @@ public sealed record RestTlsOptions(
 {
     /// <param name="section">The <c>restapi</c> section.</param>
     /// <returns>Null: plain HTTP.</returns>
-    internal static RestTlsOptions? Read(JsonObject section, ImmutableArray<string>.Builder notices)
+    /// <exception cref="ConfigurationException">A malformed value, or a private key without a certificate.</exception>
+    internal static RestTlsOptions? Read(JsonObject section)
     {
-        var certificate = Given(section["certfile"]);
-        var verify = Verification(section["verify_client"], notices);
-        if (certificate is null && verify == ClientVerification.None)
+        var options = new RestTlsOptions(
+            Given(section, "certfile"), Given(section, "keyfile"), Given(section, "keyfile_password"),
+            Given(section, "cafile"), Given(section, "ciphers"), Verification(section));
+        if (options.CertificateFile is not null || options.VerifyClient != ClientVerification.None)
         {
-            return null;
+            return options;
         }
 
-        var authority = Given(section["cafile"]);
-        if (certificate is not null && authority is null && verify == ClientVerification.Optional)
+        // cafile alone is valid: clients use it to verify the other members.
+        if ((options.KeyFile ?? options.KeyFilePassword ?? options.Ciphers) is not null)
         {
-            notices.Add("restapi.cafile: is not set, but restapi.verify_client is optional: no client's certificate is valid, "
-                + "and requests that change something are refused to everybody.");
+            throw new ConfigurationException("restapi.certfile", null,
+                "is not set, so the API would use plain HTTP. Set it, or remove the other TLS settings.");
         }
 
-        return new(certificate, Given(section["keyfile"]), Given(section["keyfile_password"]), authority,
-            Given(section["ciphers"]), verify);
+        return null;
     }
 
     /// <summary>Never the password: records print themselves into logs.</summary>
     public override string ToString() => $"{CertificateFile}, verify_client {VerifyClient}";
 
-    private static ClientVerification Verification(JsonNode? node, ImmutableArray<string>.Builder notices)
+    private static ClientVerification Verification(JsonObject section)
     {
-        var text = ValueParsers.Text(node);
-        switch (text?.ToLowerInvariant())
+        if (!section.TryGetPropertyValue("verify_client", out var node))
         {
-            case null or "" or "none":
-                return ClientVerification.None;
-            case "optional":
-                return ClientVerification.Optional;
-            case "required":
-                return ClientVerification.Required;
-            default:
-                notices.Add($"Bad value in the \"restapi.verify_client\": {text}: expected none, optional or required; none is used.");
-                return ClientVerification.None;
+            return ClientVerification.None;
         }
+
+        return ValueParsers.Text(node)?.ToLowerInvariant() switch
+        {
+            "none" => ClientVerification.None,
+            "optional" => ClientVerification.Optional,
+            "required" => ClientVerification.Required,
+            _ => throw new ConfigurationException(
+                "restapi.verify_client", ValueParsers.Text(node), "expected none, optional or required."),
+        };
     }
 
-    private static string? Given(JsonNode? node) => ValueParsers.Text(node) is { Length: > 0 } text ? text : null;
+    private static string? Given(JsonObject section, string key)
+    {
+        if (section[key] is JsonObject or JsonArray)
+        {
+            throw new ConfigurationException($"restapi.{key}", null, "expected a text.");
+        }
+
+        return ValueParsers.Text(section[key]) is { Length: > 0 } text ? text : null;
+    }
 }

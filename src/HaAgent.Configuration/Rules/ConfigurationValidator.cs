@@ -180,12 +180,24 @@ public static class ConfigurationValidator
         v.Texts("restapi.", "certfile", "keyfile", "keyfile_password", "cafile", "ciphers");
         v.OneOf("restapi.verify_client", "none", "optional", "required");
         v.OneOf("restapi.server_tokens", "minimal", "productonly", "original");
-        _ = v.List("restapi.allowlist");
+        await AllowlistAsync(v);
         v.Bool("restapi.allowlist_include_members");
         _ = v.Map("restapi.http_extra_headers");
         _ = v.Map("restapi.https_extra_headers");
         v.Integer("restapi.request_queue_size", 0, 4096);
         v.Integer("restapi.thread_pool_size", smallest: 5);
+    }
+
+    /// <summary>The agent starts with a name that does not exist, but it is probably a typo.</summary>
+    private static async Task AllowlistAsync(Validation v)
+    {
+        foreach (var name in ValueParsers.List(v.List("restapi.allowlist")).Where(AllowlistEntry.IsHostName))
+        {
+            if (await Sockets.ResolveAsync(name, v.Stop) == Sockets.Resolution.DoesNotExist)
+            {
+                v.Add("restapi.allowlist", name, "didn't pass validation: the name cannot be resolved.");
+            }
+        }
     }
 
     private static void Ctl(Validation v)
@@ -201,7 +213,11 @@ public static class ConfigurationValidator
     /// <summary>Values of credentials are never repeated, so only their presence is judged.</summary>
     private static void Authentication(Validation v, string section)
     {
-        if (v.Map(section + ".authentication") is not null)
+        if (v.At(section + ".authentication") is JsonValue or JsonArray)
+        {
+            v.Add(section + ".authentication", null, "is not a dictionary");
+        }
+        else if (v.Map(section + ".authentication") is not null)
         {
             _ = v.Get(section + ".authentication.username", required: true);
             _ = v.Get(section + ".authentication.password", required: true);

@@ -19,6 +19,13 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
                 "client certificates need TLS. Set restapi.certfile, or remove it and use restapi.authentication or allowlist.");
         }
 
+        if (settings is { VerifyClient: ClientVerification.Optional, AuthorityFile: null })
+        {
+            throw new ConfigurationException("restapi.cafile", null,
+                "is not set, but restapi.verify_client is optional: no client could change anything. Name the file "
+                    + "with the certificate of the authority that signs the clients' certificates.");
+        }
+
         if (settings is { VerifyClient: ClientVerification.Required, AuthorityFile: null })
         {
             throw new ConfigurationException("restapi.cafile", null,

@@ -64,13 +64,6 @@ public class Rest_api_options
         Assert.DoesNotContain("secret", options.ToString(), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("verify_client: sometimes", "Bad value in the \"restapi.verify_client\": sometimes: expected none, optional or required; none is used.")]
-    [InlineData("verify_client: optional", "restapi.cafile: is not set, but restapi.verify_client is optional: no client's certificate is valid, "
-        + "and requests that change something are refused to everybody.")]
-    public void Tell_what_is_odd_about_the_verification_of_clients(string setting, string notice) =>
-        Assert.Equal([notice], RestApiOptions.Read(Parse($"restapi: {{listen: '0.0.0.0:8008', certfile: /a.crt, {setting}}}")).Notices);
-
     /// <summary>Plain HTTP asks nobody for a certificate: that is no way to read this.</summary>
     [Fact]
     public void Do_not_forget_that_clients_are_to_show_certificates_when_there_is_none_for_the_server()

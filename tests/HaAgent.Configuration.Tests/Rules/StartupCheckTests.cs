@@ -96,6 +96,7 @@ public sealed class The_check_at_start : IDisposable
     [InlineData("verify_client: required", "restapi.verify_client = 'required': client certificates need TLS. ")]
     [InlineData("certfile: /nowhere, verify_client: none", "restapi.certfile = '/nowhere': the file cannot be read: ")]
     [InlineData("certfile: /nowhere, verify_client: required", "restapi.cafile: is not set, but restapi.verify_client is required: ")]
+    [InlineData("certfile: /nowhere, verify_client: optional", "restapi.cafile: is not set, but restapi.verify_client")]
     public async Task Refuses_TLS_that_cannot_work_but_not_beside_a_running_server(string restapi, string sentence)
     {
         var change = $"restapi: {{{restapi}}}\npostgresql: {{data_dir: '{_folder.Path}'}}";

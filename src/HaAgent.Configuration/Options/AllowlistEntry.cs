@@ -1,0 +1,73 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Net;
+using System.Numerics;
+using System.Text.RegularExpressions;
+
+namespace HaAgent.Configuration.Options;
+
+/// <summary>The syntax of one entry of <c>restapi.allowlist</c>.</summary>
+public static partial class AllowlistEntry
+{
+    /// <summary>An address, or a network with a prefix length or an IPv4 netmask. Host bits are cleared.</summary>
+    /// <returns>Null for anything else.</returns>
+    public static IPNetwork? Network(string entry)
+    {
+        var parts = entry.Split('/');
+        if (parts.Length > 2 || Address(parts[0]) is not { } address)
+        {
+            return null;
+        }
+
+        var bytes = address.GetAddressBytes();
+        var bits = bytes.Length * 8;
+        if ((parts.Length == 1 ? bits : PrefixLength(parts[1], bits)) is not { } length)
+        {
+            return null;
+        }
+
+        for (var bit = length; bit < bits; bit++)
+        {
+            bytes[bit / 8] &= (byte)~(0x80 >> (bit % 8));
+        }
+
+        return new IPNetwork(new IPAddress(bytes), length);
+    }
+
+    /// <summary>A well-formed host name. A mistyped IPv4 address, such as <c>10.0.0.l</c>, is not one.</summary>
+    public static bool IsHostName(string entry) =>
+        entry.Length <= 253 && HostName().IsMatch(entry) && !MistypedAddress().IsMatch(entry);
+
+    private static IPAddress? Address(string text)
+    {
+        // IPAddress.TryParse alone also accepts "10.1", octal numbers and a port.
+        var bare = text is ['[', .. var inner, ']'] ? inner : text;
+        return AddressText().IsMatch(bare) && IPAddress.TryParse(bare, out var address) ? address : null;
+    }
+
+    private static int? PrefixLength(string text, int bits)
+    {
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var length))
+        {
+            return length <= bits ? length : null;
+        }
+
+        if (bits != 32 || Address(text)?.GetAddressBytes() is not { Length: 4 } netmask)
+        {
+            return null;
+        }
+
+        var mask = BinaryPrimitives.ReadUInt32BigEndian(netmask);
+        var ones = BitOperations.LeadingZeroCount(~mask);
+        return ones == BitOperations.PopCount(mask) ? ones : null;
+    }
+
+    [GeneratedRegex(@"\A((0|[1-9][0-9]{0,2})(\.(0|[1-9][0-9]{0,2})){3}|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)\z")]
+    private static partial Regex AddressText();
+
+    [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*\.?\z")]
+    private static partial Regex HostName();
+
+    [GeneratedRegex(@"(\A|\.)([0-9]+|0[xX][0-9A-Fa-f]+)\.?\z|\A([0-9]+\.){3}[^.]*\z")]
+    private static partial Regex MistypedAddress();
+}

@@ -1,0 +1,98 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Options;
+
+/// <summary>Reads the settings that restrict access to the REST API.</summary>
+/// <remarks>
+/// A key that is present must be understood. An empty value is a mistake too, because a template with an unset
+/// variable produces one. Every method throws <see cref="ConfigurationException"/> otherwise, without any password.
+/// </remarks>
+internal static class RestAccessReader
+{
+    /// <summary><c>authentication</c>, or else the old form <c>auth: user:password</c>; null: neither.</summary>
+    public static BasicCredentials? Credentials(JsonObject restapi)
+    {
+        var old = BasicCredentials.ReadOldForm(restapi);
+        if (old is null && restapi.ContainsKey("auth"))
+        {
+            throw new ConfigurationException(
+                "restapi.auth", null, "expected a text of the form username:password, with both parts.");
+        }
+
+        if (!restapi.TryGetPropertyValue("authentication", out var node))
+        {
+            return old;
+        }
+
+        if (node is not JsonObject section)
+        {
+            throw new ConfigurationException(
+                "restapi.authentication", null, "expected a map with the keys username and password.");
+        }
+
+        return new BasicCredentials(Credential(section, "username"), Credential(section, "password"));
+    }
+
+    /// <summary>A list, or a text with commas. Empty only if the key is absent.</summary>
+    public static ImmutableArray<string> Allowlist(JsonObject restapi)
+    {
+        if (!restapi.TryGetPropertyValue("allowlist", out var node))
+        {
+            return [];
+        }
+
+        ImmutableArray<string> entries = node is JsonArray list
+            ? [.. list.Select(item => TextualForm.Of(item).Trim())]
+            : [.. ValueParsers.List(node)];
+        var items = node as JsonArray ?? (IEnumerable<JsonNode?>)[node];
+        if (entries.IsEmpty || items.Any(item => item?.GetValueKind() != JsonValueKind.String))
+        {
+            throw new ConfigurationException("restapi.allowlist", TextualForm.Of(node),
+                "expected a list of addresses, networks or host names. To allow every address, remove the setting.");
+        }
+
+        if (entries.FirstOrDefault(IsMalformed) is { } malformed)
+        {
+            throw new ConfigurationException("restapi.allowlist", malformed,
+                "this entry is not an IP address, a network such as 10.0.0.0/8, or a host name.");
+        }
+
+        return entries;
+    }
+
+    /// <returns>Null if the key is absent.</returns>
+    public static bool? Switch(JsonObject section, string sectionName, string key)
+    {
+        if (!section.TryGetPropertyValue(key, out var node))
+        {
+            return null;
+        }
+
+        return ValueParsers.Bool(node) ?? throw new ConfigurationException(
+            $"{sectionName}.{key}", TextualForm.Of(node), "expected true or false.");
+    }
+
+    private static bool IsMalformed(string entry) =>
+        AllowlistEntry.Network(entry) is null && !AllowlistEntry.IsHostName(entry);
+
+    private static string Credential(JsonObject section, string key)
+    {
+        var node = section[key];
+        if (node is not null && node.GetValueKind() is not (JsonValueKind.String or JsonValueKind.Number))
+        {
+            throw new ConfigurationException(
+                $"restapi.authentication.{key}", null, "expected a text. Put the value in quotes.");
+        }
+
+        if (!Truthy.Is(node))
+        {
+            throw new ConfigurationException($"restapi.authentication.{key}", null,
+                "is not set. Give both username and password, or remove the section.");
+        }
+
+        return TextualForm.Of(node);
+    }
+}

@@ -1,0 +1,111 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Options;
+
+/// <summary>Refuses misspelt and misplaced security settings, which would otherwise leave the API open.</summary>
+/// <remarks>Other unknown keys are ignored, because a newer Patroni may use the same file.</remarks>
+internal static class SecurityKeys
+{
+    private static readonly string[] RestKeys =
+    [
+        "authentication", "auth", "allowlist", "allowlist_include_members", "verify_client", "certfile", "keyfile",
+        "keyfile_password", "keyfile_password_file", "keyfile_password_credential", "cafile", "ciphers",
+    ];
+
+    private static readonly string[] CredentialKeys = ["username", "password", "password_file", "password_credential"];
+
+    private static readonly string[] AgentKeys = [CommandPolicy.AllowUnauthenticatedKey, CommandPolicy.FromDcsKey];
+
+    private static readonly string[] Stems =
+    [
+        "auth", "allow", "whitelist", "deny", "verif", "cert", "key", "pass", "user", "credential", "tls", "ssl",
+        "command",
+    ];
+
+    /// <summary>Whether a key is a security setting, or was probably meant to be one.</summary>
+    private static bool Resembles(string key)
+    {
+        var letters = Letters(key);
+        return Stems.Any(stem => letters.Contains(stem, StringComparison.Ordinal))
+            || RestKeys.Concat(AgentKeys).Any(known => IsNear(key, known));
+    }
+
+    /// <exception cref="ConfigurationException">The first such key.</exception>
+    public static void Check(JsonObject root)
+    {
+        var restapi = root["restapi"] as JsonObject ?? [];
+        CheckSection("restapi", restapi, RestKeys);
+        CheckSection("restapi.authentication", restapi["authentication"], CredentialKeys);
+        CheckSection("haagent", root["haagent"], AgentKeys);
+        foreach (var (key, value) in root)
+        {
+            if (IsMisplaced(key, restapi) || IsMisspeltSection(key, value))
+            {
+                throw Unknown(key);
+            }
+        }
+    }
+
+    /// <summary>An inline configuration hides all other variables. A security setting must not vanish so.</summary>
+    /// <param name="hidden">What the other variables set.</param>
+    /// <exception cref="ConfigurationException">The first security setting that only a hidden variable has.</exception>
+    public static void CheckHiddenVariables(JsonObject hidden, JsonObject inline, string inlineName)
+    {
+        foreach (var section in (string[])["restapi", "haagent"])
+        {
+            var keys = (hidden[section] as JsonObject ?? []).Select(pair => pair.Key).Where(Resembles);
+            if (keys.FirstOrDefault(key => (inline[section] as JsonObject)?[key] is null) is { } lost)
+            {
+                throw new ConfigurationException($"{section}.{lost}", null,
+                    $"its environment variable has no effect while {inlineName} is set. Move the setting there.");
+            }
+        }
+    }
+
+    private static void CheckSection(string name, JsonNode? section, string[] known)
+    {
+        foreach (var (key, _) in section as JsonObject ?? [])
+        {
+            if (!known.Contains(key) && Resembles(key))
+            {
+                throw Unknown($"{name}.{key}");
+            }
+        }
+    }
+
+    /// <summary>A key that has lost its indentation.</summary>
+    private static bool IsMisplaced(string key, JsonObject restapi) => key switch
+    {
+        "authentication" or "auth" => !restapi.ContainsKey("authentication") && !restapi.ContainsKey("auth"),
+        _ => (RestKeys.Contains(key) || AgentKeys.Contains(key)) && !restapi.ContainsKey(key),
+    };
+
+    private static bool IsMisspeltSection(string key, JsonNode? value) =>
+        key is not ("restapi" or "haagent")
+        && (IsNear(key, "restapi") || IsNear(key, "haagent"))
+        && value is JsonObject section
+        && section.Any(pair => Resembles(pair.Key));
+
+    private static ConfigurationException Unknown(string path) => new(path, null,
+        "looks like a security setting, but is unknown here. Check its spelling and indentation, or remove it.");
+
+    private static string Letters(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant();
+
+    private static bool IsNear(string key, string known) => IsWithin(Letters(key), Letters(known), edits: 2);
+
+    /// <summary>Whether the Levenshtein distance is at most <paramref name="edits"/>.</summary>
+    private static bool IsWithin(ReadOnlySpan<char> a, ReadOnlySpan<char> b, int edits)
+    {
+        var common = a.CommonPrefixLength(b);
+        a = a[common..];
+        b = b[common..];
+        if (a.IsEmpty || b.IsEmpty)
+        {
+            return a.Length + b.Length <= edits;
+        }
+
+        var left = edits - 1;
+        return left >= 0 && (IsWithin(a[1..], b, left) || IsWithin(a, b[1..], left) || IsWithin(a[1..], b[1..], left));
+    }
+}

@@ -1,0 +1,142 @@
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Rules;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Tests.Options;
+
+public sealed class RestSecurityTests : IDisposable
+{
+    private const string Secret = "hunter2";
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [InlineData("auth: hunter2", "restapi.auth")]
+    [InlineData("auth: ':hunter2'", "restapi.auth")]
+    [InlineData("auth: 'admin:'", "restapi.auth")]
+    [InlineData("auth: {username: admin, password: hunter2}", "restapi.auth")]
+    [InlineData("authentication: 'admin:hunter2'", "restapi.authentication")]
+    [InlineData("authentication: [admin, hunter2]", "restapi.authentication")]
+    [InlineData("authentication: null", "restapi.authentication")]
+    [InlineData("authentication: {}", "restapi.authentication.username")]
+    [InlineData("authentication: {username: '', password: ''}", "restapi.authentication.username")]
+    [InlineData("authentication: {user: admin, pass: hunter2}", "restapi.authentication.username")]
+    [InlineData("authentication: {username: admin, password: [hunter2]}", "restapi.authentication.password")]
+    [InlineData("authentication: {username: admin, password: yes}", "restapi.authentication.password")]
+    [InlineData("authentication: {username: a, password: b, allowlist: [db1]}", "restapi.authentication.allowlist")]
+    [InlineData("authentification: {username: admin, password: hunter2}", "restapi.authentification")]
+    [InlineData("Authentication: {username: admin, password: hunter2}", "restapi.Authentication")]
+    [InlineData("username: admin, password: hunter2", "restapi.username")]
+    [InlineData("allow_list: [db1]", "restapi.allow_list")]
+    [InlineData("alowlist: [db1]", "restapi.alowlist")]
+    [InlineData("whitelist: [db1]", "restapi.whitelist")]
+    [InlineData("verify_clients: required", "restapi.verify_clients")]
+    [InlineData("crtfile: /a.crt", "restapi.crtfile")]
+    [InlineData("allowlist: null", "restapi.allowlist")]
+    [InlineData("allowlist: []", "restapi.allowlist")]
+    [InlineData("allowlist: {db1: yes}", "restapi.allowlist")]
+    [InlineData("allowlist: [[db1]]", "restapi.allowlist")]
+    [InlineData("allowlist: [db1, 10.0.0.0/33]", "restapi.allowlist")]
+    [InlineData("allowlist: [10.0.0.0/]", "restapi.allowlist")]
+    [InlineData("allowlist: [10.0.0/8]", "restapi.allowlist")]
+    [InlineData("allowlist: [10.0.0.256]", "restapi.allowlist")]
+    [InlineData("allowlist: [10.0.0.l]", "restapi.allowlist")]
+    [InlineData("allowlist: [010.0.0.1]", "restapi.allowlist")]
+    [InlineData("allowlist: ['10.0.0.*']", "restapi.allowlist")]
+    [InlineData("allowlist: ['10.0.0.1:8008']", "restapi.allowlist")]
+    [InlineData("allowlist: ['[::1]:8008']", "restapi.allowlist")]
+    [InlineData("allowlist: [10.0.0.1 10.0.0.2]", "restapi.allowlist")]
+    [InlineData("allowlist: [10.0.0.0/255.0.255.0]", "restapi.allowlist")]
+    [InlineData("allowlist_include_members: ture", "restapi.allowlist_include_members")]
+    [InlineData("verify_client: requierd", "restapi.verify_client")]
+    [InlineData("verify_client: true", "restapi.verify_client")]
+    [InlineData("verify_client: [required]", "restapi.verify_client")]
+    [InlineData("certfile: [/a.crt]", "restapi.certfile")]
+    [InlineData("keyfile: /a.key", "restapi.certfile")]
+    [InlineData("commands_from_dcs: false", "restapi.commands_from_dcs")]
+    public Task RefusesTheSection_WhenItIsNotUnderstood(string restapi, string setting) =>
+        AssertRefusedAsync(Load(restapi), setting);
+
+    [Theory]
+    [InlineData("allowlist: [db1]", "allowlist")]
+    [InlineData("authentication: {username: admin, password: hunter2}", "authentication")]
+    [InlineData("rest_api: {auth: 'admin:hunter2'}", "rest_api")]
+    [InlineData("commands_from_dcs: false", "commands_from_dcs")]
+    [InlineData("haagent: {command_from_dcs: false}", "haagent.command_from_dcs")]
+    [InlineData("haagent: {commands_from_dcs: never}", "haagent.commands_from_dcs")]
+    [InlineData("haagent: {allow_unauthenticated_commands: null}", "haagent.allow_unauthenticated_commands")]
+    public Task RefusesOtherSections_WhenTheyHoldAnUnusableSecuritySetting(string more, string setting) =>
+        AssertRefusedAsync(Load("", more), setting);
+
+    [Theory]
+    [InlineData("PATRONI_RESTAPI_ALLOWLIST", "db1,10.0.0.0/33", "restapi.allowlist")]
+    [InlineData("PATRONI_RESTAPI_PASSWORD", Secret, "restapi.authentication.username")]
+    [InlineData("HAAGENT_RESTAPI_VERIFY_CLIENT", "yes", "restapi.verify_client")]
+    [InlineData("HAAGENT_COMMANDS_FROM_DCS", "never", "haagent.commands_from_dcs")]
+    public Task RefusesAVariable_WhenItIsNotUnderstood(string name, string value, string setting) =>
+        AssertRefusedAsync(Load("", "", new() { [name] = value }), setting);
+
+    [Fact]
+    public void RefusesASecurityVariable_WhenAnInlineConfigurationWouldHideIt()
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["PATRONI_CONFIGURATION"] = "restapi: {listen: '0.0.0.0:8008'}",
+            ["PATRONI_RESTAPI_ALLOWLIST"] = "10.0.0.1",
+        };
+        var refusal = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(null, environment));
+        Assert.Equal("restapi.allowlist", refusal.Setting);
+    }
+
+    [Fact]
+    public void ReadsTheOldFormForTheServerAndItsClients()
+    {
+        var root = Load("auth: 'admin:p:w'").Root;
+        Assert.Equal(new("admin", "p:w"), RestApiOptions.Read(root).Authentication);
+        Assert.Equal(new("admin", "p:w"), CtlOptions.Read(root).Authentication);
+    }
+
+    [Theory]
+    [InlineData("authentication: {username: admin, password: 12345}")]
+    [InlineData("allowlist: [10.1.2.3/8, '::1', '[fd00::1]', 'fd00::/64', db_1.example.org., 10.0.0.0/255.0.0.0]")]
+    [InlineData("allowlist_include_members: false, verify_client: None")]
+    [InlineData("cafile: /ca.crt, certfile: '', keyfile: null")]
+    [InlineData("request_timeout: 5, handshake_timeout: 2")]
+    public void AcceptsWhatPatroniUnderstands(string restapi) =>
+        Assert.Null(Record.Exception(() => RestApiOptions.Read(Load(restapi).Root)));
+
+    [Fact]
+    public async Task ValidationReportsAnAllowlistName_WhenItDoesNotExist() => Assert.Contains(
+        await ValidateAsync(Load("allowlist: [no-such-host.invalid]")),
+        line => line.StartsWith("restapi.allowlist no-such-host.invalid ", StringComparison.Ordinal));
+
+    private static async Task AssertRefusedAsync(LocalConfiguration local, string setting)
+    {
+        var refusal = await Assert.ThrowsAsync<ConfigurationException>(
+            () => StartupCheck.RunAsync(local, TestContext.Current.CancellationToken));
+        Assert.Equal(setting, refusal.Setting);
+
+        var lines = await ValidateAsync(local);
+        Assert.Contains(lines, line => line.StartsWith(setting, StringComparison.Ordinal));
+        Assert.DoesNotContain(Secret, string.Join('\n', lines) + refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static async Task<IEnumerable<string>> ValidateAsync(LocalConfiguration local) =>
+        await ConfigurationValidator.ValidateAsync(local, "", true, TestContext.Current.CancellationToken);
+
+    private LocalConfiguration Load(string restapi, string more = "", Dictionary<string, string>? environment = null)
+    {
+        var yaml = $$"""
+            name: a
+            scope: demo
+            etcd3: {host: '127.0.0.1:1'}
+            postgresql: {listen: '127.0.0.1:0', data_dir: /nowhere}
+            restapi: {listen: '127.0.0.1:0', {{restapi}}}
+            {{more}}
+            """;
+        return LocalConfiguration.Load(_folder.File("haagent.yml", yaml), environment ?? []);
+    }
+}
