@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 using HaAgent.Postgres.Config;
 using HaAgent.Postgres.Sql;
 
@@ -87,7 +88,8 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         {
             if (context.IsNews($"{name} {old} {next}"))
             {
-                PgLog.ParameterWaits(context.Log, name, old, next);
+                PgLog.ParameterWaits(
+                    context.Log, name, SecretMask.Parameter(name, old), SecretMask.Parameter(name, next));
             }
         }
 

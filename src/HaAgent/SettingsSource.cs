@@ -28,6 +28,7 @@ internal sealed class SettingsSource : ISettingsSource
     private readonly Lock _gate = new();
     private readonly ILogger _logger;
     private readonly SafetyConstants _constants;
+    private readonly DcsCommandFilter _commands;
     private AgentOptions _options;
     private CheckedConfig _dynamic;
 
@@ -54,6 +55,7 @@ internal sealed class SettingsSource : ISettingsSource
     {
         _options = options;
         _logger = logger;
+        _commands = new(logger);
         _constants = constants ?? OwnConstants;
         var cached = ReadCache();
         if (cached is null && options.Bootstrap.Errors is [var error, ..])
@@ -222,7 +224,8 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    private JsonObject Copy() => (JsonObject)_dynamic.Document.DeepClone();
+    /// <summary>The dynamic configuration to apply. The cache keeps the unfiltered one.</summary>
+    private JsonObject Copy() => _commands.Apply(_dynamic.Document, _options.Local);
 
     /// <returns>True when the settings were replaced.</returns>
     private bool Swap(CheckedConfig dynamic, LocalConfiguration local, bool isReload = false)
@@ -249,7 +252,7 @@ internal sealed class SettingsSource : ISettingsSource
 
     /// <summary>Times for which the safety arithmetic of this program does not hold are refused like any other mistake.</summary>
     private HaSettingsReading Read(JsonObject dynamic, LocalConfiguration local) =>
-        HaSettingsReader.Read(dynamic, local.ToLocalSettings()) is var reading
+        HaSettingsReader.Read(_commands.Apply(dynamic, local), local.ToLocalSettings()) is var reading
         && reading is HaSettingsReading.Accepted accepted && SafetyProof.Problem(accepted.Settings, _constants) is { } problem
             ? new HaSettingsReading.Rejected(problem)
             : reading;
@@ -333,7 +336,7 @@ internal sealed class SettingsSource : ISettingsSource
             }
 
             // After a restart, a saved guess would count as the last good value.
-            toSave = _hasLastGood || !_dynamic.Critical.Any() ? Copy() : null;
+            toSave = _hasLastGood || !_dynamic.Critical.Any() ? _dynamic.Document.DeepClone().AsObject() : null;
             _isSaved = true;
             hasChanged = !ReferenceEquals(before, _current);
         }

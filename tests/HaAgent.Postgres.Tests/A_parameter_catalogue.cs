@@ -44,6 +44,8 @@ public class A_parameter_catalogue
         "Removing internal parameter=block_size from the config due to the invalid value=8192")]
     [InlineData("datestyle", "iso", "iso", null)]
     [InlineData("ext.thing", "x", "x", null)]
+    [InlineData("archive_comand", "push hunter2", null,
+        "Removing unexpected parameter=archive_comand value=<masked> from the config")]
     [InlineData("nonsense", "1", null, "Removing unexpected parameter=nonsense value=1 from the config")]
     public void Keeps_clamps_or_drops(string name, string value, string? expected, string? warning)
     {

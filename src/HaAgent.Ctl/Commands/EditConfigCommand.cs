@@ -52,6 +52,12 @@ internal sealed class EditConfigCommand : CtlCommand
 
         var before = StoredConfig.Parse(stored);
         var after = await EditAsync(ctl, args, name, before, stop).ConfigureAwait(false);
+        if (SecretMask.Restore(after, before) is { } masked)
+        {
+            throw new CtlException(
+                $"{masked} contains {SecretMask.Text}, which GET /config shows for a secret. Give the real value.");
+        }
+
         await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop).ConfigureAwait(false);
         if (StoredConfig.Same(before, after))
         {

@@ -165,7 +165,9 @@ internal sealed class ParameterCatalog : IParameterCatalog
                 return value;
             }
 
-            warn($"Removing unexpected parameter={name} value={value} from the config");
+            // It may be a misspelt archive_command.
+            var shown = SecretMask.Command(SecretMask.Parameter(name, value));
+            warn($"Removing unexpected parameter={name} value={shown} from the config");
             return null;
         }
 

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using HaAgent.Configuration.Options;
@@ -9,43 +7,40 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>Decides who may send requests that change something: by address, then by certificate, then by password.</summary>
+/// <summary>
+/// Decides who may send state-changing requests: by origin, then by address, by certificate and by password.
+/// </summary>
 internal sealed class AccessRules
 {
+    private readonly RestApiOptions _options;
     private readonly byte[]? _expected;
-    private readonly ImmutableArray<IPNetwork> _networks;
-    private readonly bool _includeMembers;
+    private readonly Allowlist _allowlist;
     private readonly MemberAddresses _members;
+    private readonly OriginCheck _origins;
 
-    private AccessRules(
-        byte[]? expected, ImmutableArray<IPNetwork> networks, bool includeMembers, MemberAddresses members)
+    private AccessRules(RestApiOptions options, Allowlist allowlist, MemberAddresses members)
     {
-        _expected = expected;
-        _networks = networks;
-        _includeMembers = includeMembers;
+        _options = options;
+        _allowlist = allowlist;
         _members = members;
+        _origins = new OriginCheck(options);
+
+        // The header is compared as bytes in constant time; hashing first makes the length constant as well.
+        _expected = options.Authentication is { } credentials ? Digest(credentials.ToHeader()) : null;
     }
 
-    /// <summary>
-    /// Resolves the host names of the allowlist, once. Items that cannot be used are logged and left out.
-    /// </summary>
+    /// <summary>A password, a client certificate or an allowlist keeps some callers out.</summary>
+    public bool IsProtected => RequiresCredentials || (ChecksAddress(askMembers: true) && !_allowlist.AdmitsEverybody);
+
+    private bool RequiresCredentials =>
+        _expected is not null || _options.Tls is { VerifyClient: not ClientVerification.None };
+
     public static async Task<AccessRules> LoadAsync(
         RestApiOptions options, TimeProvider clock, ILogger logger, CancellationToken stop)
     {
-        var networks = ImmutableArray.CreateBuilder<IPNetwork>();
-        foreach (var item in options.Allowlist)
-        {
-            networks.AddRange(await ResolveAsync(item, clock, logger, stop).ConfigureAwait(false));
-        }
-
-        if (networks.Count == 0 && options.Allowlist.Length > 0 && !options.AllowlistIncludeMembers)
-        {
-            RestLog.AllowlistIsEmpty(logger);
-        }
-
-        // The header is compared as bytes in constant time; hashing first makes the length constant as well.
-        var expected = options.Authentication is { } credentials ? Digest(credentials.ToHeader()) : null;
-        return new(expected, networks.ToImmutable(), options.AllowlistIncludeMembers, new(clock, logger));
+        var members = new MemberAddresses(clock, logger);
+        var allowlist = await Allowlist.LoadAsync(options.Allowlist, members, logger, stop).ConfigureAwait(false);
+        return new(options, allowlist, members);
     }
 
     /// <param name="askMembers">False for requests that must work while the list of members may be stale.</param>
@@ -53,13 +48,74 @@ internal sealed class AccessRules
     public async ValueTask<HttpReply?> RefusalAsync(
         RestRequest request, ClusterState? cluster, bool askMembers, CancellationToken stop)
     {
-        var byMembers = _includeMembers && askMembers;
-        if ((_networks.Length > 0 || byMembers)
-            && !await IsAllowedAsync(request.RemoteAddress, byMembers ? cluster : null, stop).ConfigureAwait(false))
+        if (_origins.IsForeign(request))
+        {
+            return HttpReply.Text(403, "Cross-origin requests are refused");
+        }
+
+        var members = _options.AllowlistIncludeMembers && askMembers ? cluster : null;
+        if (ChecksAddress(askMembers)
+            && !await IsAllowedAsync(request.RemoteAddress, members, stop).ConfigureAwait(false))
         {
             return HttpReply.Text(403, "Access is denied");
         }
 
+        return CredentialsRefusal(request);
+    }
+
+    /// <summary>What the caller may see of the dynamic configuration and, once admitted, change in it.</summary>
+    public ConfigAccess ConfigAccessOf(RestRequest request) => new(
+        SeesSecrets: RequiresCredentials && CredentialsRefusal(request) is null,
+        MayChangeCommands: IsProtected || _options.Commands.AllowsUnauthenticated || IsFromLoopback(request),
+        _options.Commands);
+
+    /// <summary>Checks the name under which an admitted caller has sent <c>POST /failsafe</c>.</summary>
+    /// <param name="cluster">The last view of the DCS, however old; null if this process has never had one.</param>
+    /// <returns>The refusal; null when the request may go on.</returns>
+    public async ValueTask<HttpReply?> FailsafeRefusalAsync(RestRequest request, string name, ClusterState? cluster)
+    {
+        if (cluster is null)
+        {
+            // The agent was restarted during the outage. A refusal would demote the real leader, and this node cannot
+            // take part in an election anyway.
+            return null;
+        }
+
+        var urls = PublishedUrls(name, cluster);
+        if (urls.Count == 0)
+        {
+            var holdsLock = cluster.LeaderName.Value == name;
+            return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
+        }
+
+        // Credentials and the allowlist also identify a leader whose source address is translated.
+        var isIdentified = RequiresCredentials
+            || (_allowlist.IsConfigured && !_allowlist.AdmitsEverybody)
+            || await _members.IsSourceOfAsync(request.RemoteAddress, urls, request.Stop).ConfigureAwait(false);
+        return isIdentified
+            ? null
+            : HttpReply.Text(403, $"Access is denied: {request.RemoteAddress} is not an address of this member");
+    }
+
+    private static List<string> PublishedUrls(string name, ClusterState cluster)
+    {
+        // The failsafe key still lists a leader whose member key has expired.
+        var member = cluster.Members.FirstOrDefault(member => member.Name.Value == name);
+        string?[] urls = [cluster.Failsafe?.GetValueOrDefault(name), member?.ApiUrl, member?.ConnUrl];
+        return [.. urls.OfType<string>()];
+    }
+
+    /// <summary>A reverse proxy on this host connects from loopback on behalf of other hosts.</summary>
+    private static bool IsFromLoopback(RestRequest request) =>
+        request.RemoteAddress is { } address
+        && IPAddress.IsLoopback(address)
+        && (request.Header("Forwarded") ?? request.Header("X-Forwarded-For") ?? request.Header("X-Real-IP")) is null;
+
+    private bool ChecksAddress(bool askMembers) =>
+        _allowlist.IsConfigured || (_options.AllowlistIncludeMembers && askMembers);
+
+    private HttpReply? CredentialsRefusal(RestRequest request)
+    {
         if (request.LacksCertificate)
         {
             return HttpReply.Text(403, "client certificate required");
@@ -88,65 +144,12 @@ internal sealed class AccessRules
             return false;
         }
 
-        foreach (var network in _networks)
-        {
-            if (network.Contains(address))
-            {
-                return true;
-            }
-        }
-
-        return cluster is not null && await _members.ContainAsync(address, cluster, stop).ConfigureAwait(false);
+        return await _allowlist.ContainsAsync(address, stop).ConfigureAwait(false)
+            || (cluster is not null && await _members.ContainAsync(address, cluster, stop).ConfigureAwait(false));
     }
 
     private static HttpReply Unauthorized(string text) =>
         HttpReply.Text(401, text) with { Header = "WWW-Authenticate: Basic realm=\"Patroni\"" };
 
     private static byte[] Digest(string header) => SHA256.HashData(Encoding.Latin1.GetBytes(header));
-
-    private static async Task<IEnumerable<IPNetwork>> ResolveAsync(
-        string item, TimeProvider clock, ILogger logger, CancellationToken stop)
-    {
-        if (item.Contains('/', StringComparison.Ordinal))
-        {
-            if (Network(item) is { } network)
-            {
-                return [network];
-            }
-
-            RestLog.InvalidAllowlistItem(logger, item);
-            return [];
-        }
-
-        var addresses = await HostAddresses.ResolveAsync(item, clock, stop).ConfigureAwait(false);
-        if (addresses.IsEmpty)
-        {
-            RestLog.UnresolvedAllowlistItem(logger, item, "no such host, or no answer in time");
-        }
-
-        return addresses.Select(a => new IPNetwork(a, a.AddressFamily == AddressFamily.InterNetwork ? 32 : 128));
-    }
-
-    /// <summary>A network whose host bits may be set: they are masked.</summary>
-    private static IPNetwork? Network(string text)
-    {
-        var slash = text.IndexOf('/', StringComparison.Ordinal);
-        if (!IPAddress.TryParse(text.AsSpan(0, slash).Trim(), out var address))
-        {
-            return null;
-        }
-
-        var bytes = address.GetAddressBytes();
-        if (!int.TryParse(text.AsSpan(slash + 1), out var length) || length < 0 || length > bytes.Length * 8)
-        {
-            return null;
-        }
-
-        for (var bit = length; bit < bytes.Length * 8; bit++)
-        {
-            bytes[bit / 8] &= (byte)~(0x80 >> (bit % 8));
-        }
-
-        return new(new IPAddress(bytes), length);
-    }
 }

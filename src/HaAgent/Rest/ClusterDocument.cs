@@ -105,6 +105,7 @@ internal static class ClusterDocument
             }
         }
 
+        MaskPendingValues(described["pending_restart_reason"] as JsonObject ?? []);
         if (!leads)
         {
             AddPosition(described, "receive_lag", "receive_lsn", member.ReceiveLsn, cluster.Status.Optime);
@@ -113,6 +114,20 @@ internal static class ClusterDocument
         }
 
         return described;
+    }
+
+    private static void MaskPendingValues(JsonObject reasons)
+    {
+        foreach (var (parameter, change) in reasons)
+        {
+            foreach (var key in (string[])["old_value", "new_value"])
+            {
+                if ((change as JsonObject)?[key] is JsonValue value && value.TryGetValue<string>(out var text))
+                {
+                    change![key] = SecretMask.Parameter(parameter, text);
+                }
+            }
+        }
     }
 
     private static string Role(Member member, bool leads, ClusterState cluster, ClusterModes modes) =>

@@ -16,7 +16,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
     public ConfigValidator Validator => validator;
 
     /// <summary>Merges, and writes only what changed and only over the version that was read.</summary>
-    public async ValueTask<HttpReply> PatchAsync(JsonElement body, CancellationToken stop)
+    public async ValueTask<HttpReply> PatchAsync(JsonElement body, ConfigAccess access, CancellationToken stop)
     {
         var notAfter = Instant.Now(clock) + status.RetryTimeout;
         var reading = await dcs.ReadFreshAsync(notAfter, stop).ConfigureAwait(false);
@@ -33,6 +33,11 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         var onlyPaused = merged.All(setting => setting.Key == "pause");
         var patch = DynamicDocument.Parse(body) ?? [];
         var isChanged = MergePatch.Apply(merged, patch);
+        if (access.Admit(AsObject(stored.Json), merged) is { } denied)
+        {
+            return denied;
+        }
+
         if (validator.Reject(merged, patch) is { } rejection)
         {
             return rejection;
@@ -58,11 +63,11 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
             }
         }
 
-        return HttpReply.Json(200, JsonText.SpacedBytes(merged));
+        return access.Show(merged);
     }
 
-    /// <summary>Replaces the whole, whatever version is there.</summary>
-    public async ValueTask<HttpReply> PutAsync(JsonElement body, CancellationToken stop)
+    /// <summary>Replaces the whole; over any version, unless the access check relied on the stored one.</summary>
+    public async ValueTask<HttpReply> PutAsync(JsonElement body, ConfigAccess access, CancellationToken stop)
     {
         var notAfter = Instant.Now(clock) + status.RetryTimeout;
         var reading = await dcs.ReadFreshAsync(notAfter, stop).ConfigureAwait(false);
@@ -73,6 +78,12 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
 
         var stored = cluster.Config is { } config ? AsObject(config.Json) : null;
         var given = DynamicDocument.Parse(body) ?? [];
+        DcsVersion? expected = access.DependsOnStored(given) ? cluster.Config?.Version ?? cluster.ConfigVersion : null;
+        if (access.Admit(stored, given) is { } denied)
+        {
+            return denied;
+        }
+
         if (validator.Reject(given, given) is { } rejection)
         {
             return rejection;
@@ -81,19 +92,19 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         if (stored is null || !JsonNode.DeepEquals(stored, given))
         {
             var written = await dcs.WriteAsync(
-                DcsRecord.Config, JsonText.Compact(given), expected: null, notAfter, stop).ConfigureAwait(false);
+                DcsRecord.Config, JsonText.Compact(given), expected, notAfter, stop).ConfigureAwait(false);
             if (written != WriteOutcome.Written)
             {
                 return HttpReply.ErrorPage(502);
             }
         }
 
-        return HttpReply.Json(200, JsonText.SpacedBytes(given));
+        return access.Show(given);
     }
 
     /// <summary>The stored configuration; an error when it is not a JSON object.</summary>
-    public static HttpReply Show(ConfigDocument config) => AsObject(config.Json) is { } stored
-        ? HttpReply.Json(200, JsonText.SpacedBytes(stored))
+    public static HttpReply Show(ConfigDocument config, ConfigAccess access) => AsObject(config.Json) is { } stored
+        ? access.Show(stored)
         : HttpReply.ErrorPage(502);
 
     private static HttpReply OutcomeIsUnknown() => HttpReply.Text(

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Node;
 using HaAgent.Dcs.Records;
 using HaAgent.Rest.Http;
@@ -7,12 +8,12 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest;
 
 /// <summary><c>POST /failsafe</c>: a leader that cannot reach the store asks whether it may go on.</summary>
-internal sealed class FailsafeEndpoint(Mailbox mailbox, StatusAnswers answers, TimeProvider clock)
+internal sealed class FailsafeEndpoint(Mailbox mailbox, StatusAnswers answers, IDcs dcs, TimeProvider clock)
 {
     /// <summary>Who asks waits for 2 s. An answer that comes later would bind this node for nothing.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
 
-    public async ValueTask<HttpReply> AnswerAsync(RestRequest request)
+    public async ValueTask<HttpReply> AnswerAsync(RestRequest request, AccessRules access)
     {
         if (answers.Status is not { Settings: { Failsafe: true, Ttl: var ttl } })
         {
@@ -32,11 +33,20 @@ internal sealed class FailsafeEndpoint(Mailbox mailbox, StatusAnswers answers, T
                 return HttpReply.ErrorPage(400);
             }
 
+            if (await access.FailsafeRefusalAsync(request, asks, LastView()).ConfigureAwait(false) is { } denied)
+            {
+                return denied;
+            }
+
             return mailbox.Post(new OperatorRequest.Promise(new(asks), ttl) { Slots = SlotPositionsRecord.Read(body.RootElement) }) is { } ticket
                 ? await AwaitAsync(ticket, ttl, request.Stop).ConfigureAwait(false)
                 : RequestDesk.TooMany();
         }
     }
+
+    /// <summary>However old it is: a DCS outage can last longer than <c>ttl</c>.</summary>
+    private ClusterState? LastView() =>
+        (dcs.Latest as DcsReading.Answered)?.Cluster ?? answers.Status?.Cluster ?? answers.Status?.LastCluster;
 
     private async Task<HttpReply> AwaitAsync(Ticket ticket, TimeSpan ttl, CancellationToken stop)
     {

@@ -49,6 +49,9 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
 {
     private static readonly TimeSpan KeepFor = TimeSpan.FromSeconds(30);
 
+    /// <summary>Short, so that one lost DNS answer does not lock a leader out of failsafe mode.</summary>
+    private static readonly TimeSpan KeepFailureFor = TimeSpan.FromSeconds(1);
+
     private readonly ConcurrentDictionary<string, (Instant Until, ImmutableArray<IPAddress> Addresses)> _known = new();
 
     public async ValueTask<bool> ContainAsync(IPAddress address, ClusterState cluster, CancellationToken stop)
@@ -65,7 +68,31 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
         return false;
     }
 
-    private async ValueTask<ImmutableArray<IPAddress>> AddressesAsync(string host, CancellationToken stop)
+    /// <summary>Whether a connection from this address can come from the host of one of the URLs.</summary>
+    public async ValueTask<bool> IsSourceOfAsync(IPAddress? source, IEnumerable<string> urls, CancellationToken stop)
+    {
+        foreach (var text in urls)
+        {
+            if (source is not null
+                && Uri.TryCreate(text, UriKind.Absolute, out var url)
+                && (await AddressesAsync(url.Host, stop).ConfigureAwait(false)).Any(host => ConnectsFrom(host, source)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>A member that publishes 127.0.1.1 or 0.0.0.0 is on this host, and connects from 127.0.0.1.</summary>
+    private static bool ConnectsFrom(IPAddress host, IPAddress source)
+    {
+        var isLocal = IPAddress.IsLoopback(host) || host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any);
+        var isFromLocal = source.Equals(IPAddress.Loopback) || source.Equals(IPAddress.IPv6Loopback);
+        return host.Equals(source) || (isLocal && isFromLocal);
+    }
+
+    public async ValueTask<ImmutableArray<IPAddress>> AddressesAsync(string host, CancellationToken stop)
     {
         var now = Instant.Now(clock);
         if (_known.TryGetValue(host, out var known) && now < known.Until)
@@ -79,7 +106,7 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
             RestLog.UnresolvedMember(logger, host, "no such host, or no answer in time");
         }
 
-        _known[host] = (now + KeepFor, addresses);
+        _known[host] = (addresses.IsEmpty ? Instant.Now(clock) + KeepFailureFor : now + KeepFor, addresses);
         return addresses;
     }
 }

@@ -46,6 +46,7 @@ internal sealed class RestApi : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private RestApiOptions _options;
     private HttpListener? _listener;
+    private bool _isUnprotected;
 
     private RestApi(RestInputs inputs, RestApiOptions options)
     {
@@ -63,7 +64,8 @@ internal sealed class RestApi : IAsyncDisposable
         var config = new ConfigEndpoints(inputs.Dcs, inputs.Clock, status, new(inputs.Catalog));
         var desk = new RequestDesk(inputs.Mailbox, inputs.Clock);
         var operators = new OperatorEndpoints(desk, inputs.Dcs, answers, status, inputs.Clock, _logger);
-        _router = new(status, config, operators, new(desk, answers, inputs.Clock), new(inputs.Mailbox, answers, inputs.Clock), _logger);
+        var failsafe = new FailsafeEndpoint(inputs.Mailbox, answers, inputs.Dcs, inputs.Clock);
+        _router = new(status, config, operators, new(desk, answers, inputs.Clock), failsafe, _logger);
 
         async Task<ClusterState?> ReadStoreAsync()
         {
@@ -89,7 +91,7 @@ internal sealed class RestApi : IAsyncDisposable
         try
         {
             api._tls.Use(options.Tls);
-            api._router.Use(await AccessRules.LoadAsync(options, inputs.Clock, api._logger, stop).ConfigureAwait(false));
+            api.Use(await AccessRules.LoadAsync(options, inputs.Clock, api._logger, stop).ConfigureAwait(false));
             api._listener = await api.ListenAsync(options, stop).ConfigureAwait(false);
             return api;
         }
@@ -108,6 +110,8 @@ internal sealed class RestApi : IAsyncDisposable
     /// </remarks>
     public async Task ApplyAsync(RestApiOptions options, CancellationToken stop)
     {
+        // Resolve names first: no time may pass between dropping client certificates and requiring a password.
+        var access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop).ConfigureAwait(false);
         var inForce = TlsInForce(options.Tls);
         if (inForce != options.Tls)
         {
@@ -117,10 +121,14 @@ internal sealed class RestApi : IAsyncDisposable
                 Authentication = _options.Authentication,
                 Allowlist = _options.Allowlist,
                 AllowlistIncludeMembers = _options.AllowlistIncludeMembers,
+                ListenHost = _options.ListenHost, // the new address may be safe only with the new TLS settings
+                ListenPort = _options.ListenPort,
+                ConnectAddress = _options.ConnectAddress,
             };
+            access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop).ConfigureAwait(false);
         }
 
-        _router.Use(await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop).ConfigureAwait(false));
+        Use(access);
         _writer.Redecorate(ServerHeader(options), options.HttpExtraHeaders);
         _secureWriter.Redecorate(ServerHeader(options), options.HttpsExtraHeaders);
         var moves = (options.ListenHost, options.ListenPort) != (_options.ListenHost, _options.ListenPort);
@@ -165,6 +173,17 @@ internal sealed class RestApi : IAsyncDisposable
             new(_router.AnswerAsync, _writer, _secureWriter, _tls, _inputs.Clock, _inputs.PatienceWithClients), _inputs.Logs, stop).ConfigureAwait(false);
         RestLog.Listening(_logger, string.Join(", ", listener.Addresses));
         return listener;
+    }
+
+    private void Use(AccessRules access)
+    {
+        _router.Use(access);
+        if (!access.IsProtected && !_isUnprotected)
+        {
+            RestLog.Unprotected(_logger);
+        }
+
+        _isUnprotected = !access.IsProtected;
     }
 
     private RestTlsOptions? TlsInForce(RestTlsOptions? asked)

@@ -3,20 +3,17 @@ namespace HaAgent.Rest;
 /// <summary>What the REST API logs. Ids 5000 to 5999.</summary>
 internal static partial class RestLog
 {
-    [LoggerMessage(EventId = 5010, Level = LogLevel.Error,
-        Message = "Invalid value \"{Item}\" in the allowlist: it is left out")]
-    public static partial void InvalidAllowlistItem(ILogger logger, string item);
+    [LoggerMessage(EventId = 5011, Level = LogLevel.Warning,
+        Message = "Failed to resolve {Item} of restapi.allowlist: that host is denied until the name resolves")]
+    public static partial void UnresolvedAllowlistItem(ILogger logger, string item);
 
-    [LoggerMessage(EventId = 5011, Level = LogLevel.Error,
-        Message = "Failed to resolve {Item} of the allowlist ({Detail}): it is left out")]
-    public static partial void UnresolvedAllowlistItem(ILogger logger, string item, string detail);
-
-    [LoggerMessage(EventId = 5012, Level = LogLevel.Error,
-        Message = "No item of restapi.allowlist is usable: requests are accepted from any address")]
-    public static partial void AllowlistIsEmpty(ILogger logger);
+    [LoggerMessage(EventId = 5400, Level = LogLevel.Warning,
+        Message = "The REST API is not protected: any client that reaches it can restart, reinitialize, fail over and "
+            + "reconfigure the cluster. Set restapi.authentication, restapi.allowlist or restapi.verify_client")]
+    public static partial void Unprotected(ILogger logger);
 
     [LoggerMessage(EventId = 5013, Level = LogLevel.Debug,
-        Message = "The API host {Host} of a member does not resolve: {Detail}")]
+        Message = "The host {Host} does not resolve: {Detail}")]
     public static partial void UnresolvedMember(ILogger logger, string host, string detail);
 
     [LoggerMessage(EventId = 5020, Level = LogLevel.Warning,

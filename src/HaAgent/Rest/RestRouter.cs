@@ -23,18 +23,18 @@ internal sealed class RestRouter(
     public ValueTask<HttpReply> AnswerAsync(RestRequest request) => request.Method switch
     {
         "HEAD" or "OPTIONS" => new(HttpReply.Status(status.Check(request.Target))),
-        "GET" => GetAsync(request.Target),
+        "GET" => GetAsync(request, request.Target),
         _ => UnsafeAsync(request),
     };
 
-    private ValueTask<HttpReply> GetAsync(RequestTarget target) => target.FirstSegment switch
+    private ValueTask<HttpReply> GetAsync(RestRequest request, RequestTarget target) => target.FirstSegment switch
     {
         "liveness" => new(status.Liveness()),
         "readiness" => new(status.Readiness(target)),
         "patroni" => status.AnswerAsync(),
         "cluster" => status.ClusterAsync(),
         "history" => status.HistoryAsync(),
-        "config" => status.ConfigAsync(),
+        "config" when _access is { } access => status.ConfigAsync(access.ConfigAccessOf(request)),
         "metrics" => new(status.Metrics()),
         "failsafe" => new(status.Failsafe()),
         _ => new(status.CheckWithDocument(target)),
@@ -60,17 +60,19 @@ internal sealed class RestRouter(
         // POST /failsafe must work while the store, and with it the list of members, is away.
         var refusal = await access.RefusalAsync(
             request, status.LastKnown(), askMembers: endpoint != "failsafe", request.Stop).ConfigureAwait(false);
-        var reply = refusal ?? await ActAsync(request, method, endpoint).ConfigureAwait(false);
-        var text = reply.ContentType == "text/html" ? System.Text.Encoding.UTF8.GetString(reply.Body.Span) : "";
+        var reply = refusal ?? await ActAsync(request, access, method, endpoint).ConfigureAwait(false);
+        var isSentence = reply is { Shape: ReplyShape.Full, ContentType: not "application/json" };
+        var text = isSentence ? System.Text.Encoding.UTF8.GetString(reply.Body.Span).ReplaceLineEndings(" ") : "";
         RestLog.Action(logger, method, endpoint, request.RemoteAddress?.ToString() ?? "", reply.Code, text);
         return reply;
     }
 
-    private async ValueTask<HttpReply> ActAsync(RestRequest request, string method, string endpoint) =>
+    private async ValueTask<HttpReply> ActAsync(
+        RestRequest request, AccessRules access, string method, string endpoint) =>
         (method, endpoint) switch
         {
-            ("PATCH", _) => await WithBodyAsync(request, config.PatchAsync).ConfigureAwait(false),
-            ("PUT", _) => await WithBodyAsync(request, config.PutAsync).ConfigureAwait(false),
+            ("PATCH", _) => await PatchConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
+            ("PUT", _) => await PutConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
             ("DELETE", "switchover") => await operators.CancelSwitchoverAsync(request.Stop).ConfigureAwait(false),
             ("DELETE", "restart") => await restarts.CancelAsync(request.Stop).ConfigureAwait(false),
             (_, "restart") => await restarts.RestartAsync(request).ConfigureAwait(false),
@@ -81,9 +83,15 @@ internal sealed class RestRouter(
             (_, "check-config") => await WithBodyAsync(request, config.Validator.CheckAsync).ConfigureAwait(false),
             (_, "reload") => operators.Reload(),
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"), // and nothing else, as everywhere but on Windows
-            (_, "failsafe") => await failsafe.AnswerAsync(request).ConfigureAwait(false),
+            (_, "failsafe") => await failsafe.AnswerAsync(request, access).ConfigureAwait(false),
             _ => HttpReply.Unsupported(method),
         };
+
+    private ValueTask<HttpReply> PatchConfigAsync(RestRequest request, ConfigAccess access) =>
+        WithBodyAsync(request, (body, stop) => config.PatchAsync(body, access, stop));
+
+    private ValueTask<HttpReply> PutConfigAsync(RestRequest request, ConfigAccess access) =>
+        WithBodyAsync(request, (body, stop) => config.PutAsync(body, access, stop));
 
     private static async ValueTask<HttpReply> WithBodyAsync(
         RestRequest request, Func<System.Text.Json.JsonElement, CancellationToken, ValueTask<HttpReply>> act)

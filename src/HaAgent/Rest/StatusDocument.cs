@@ -83,7 +83,7 @@ internal static class StatusDocument
         {
             ["version"] = ProductVersion.Own,
             ["rule"] = status.RuleId,
-            ["reason"] = status.ReasonText,
+            ["reason"] = SecretMask.InText(status.ReasonText),
             ["process"] = ProcessId,
             [ClusterTimeline] = status.ClusterTimeline.Value,
         };
@@ -94,7 +94,7 @@ internal static class StatusDocument
 
         if (status.Trouble is { } trouble)
         {
-            own["trouble"] = trouble;
+            own["trouble"] = SecretMask.InText(trouble);
         }
 
         if (status.AreCommitsDelayed)
@@ -231,8 +231,8 @@ internal static class StatusDocument
         {
             reasons[parameter.Name] = new JsonObject
             {
-                ["old_value"] = parameter.OldValue,
-                ["new_value"] = parameter.NewValue,
+                ["old_value"] = SecretMask.Parameter(parameter.Name, parameter.OldValue),
+                ["new_value"] = SecretMask.Parameter(parameter.Name, parameter.NewValue),
             };
         }
 

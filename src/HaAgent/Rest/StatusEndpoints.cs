@@ -71,7 +71,7 @@ internal sealed class StatusEndpoints(
             ? HttpReply.Json(200, ClusterDocument.RenderHistory(cluster))
             : StoreIsSilent();
 
-    public async ValueTask<HttpReply> ConfigAsync()
+    public async ValueTask<HttpReply> ConfigAsync(ConfigAccess access)
     {
         if (await ViewAsync().ConfigureAwait(false) is not { } cluster)
         {
@@ -79,7 +79,7 @@ internal sealed class StatusEndpoints(
         }
 
         return cluster.Config is { } config
-            ? ConfigEndpoints.Show(config)
+            ? ConfigEndpoints.Show(config, access)
             : HttpReply.ErrorPage(502);
     }
 

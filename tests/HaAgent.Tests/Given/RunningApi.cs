@@ -34,6 +34,9 @@ internal sealed class RunningApi : IAsyncDisposable
     public Mailbox Mailbox { get; }
     public int Port => _api.Addresses[0].Port;
 
+    /// <summary>The source address of the following requests; null: loopback.</summary>
+    public System.Net.IPAddress? Source { get; set; }
+
     public static RestApiOptions Options =>
         new() { ListenHost = "127.0.0.1", ListenPort = 0, ConnectAddress = "127.0.0.1:0" };
 
@@ -89,6 +92,11 @@ internal sealed class RunningApi : IAsyncDisposable
     public async Task<Socket> ConnectAsync()
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        if (Source is not null)
+        {
+            socket.Bind(new System.Net.IPEndPoint(Source, 0));
+        }
+
         await socket.ConnectAsync("127.0.0.1", Port, TestContext.Current.CancellationToken);
         return socket;
     }

@@ -34,12 +34,13 @@ public sealed class A_late_start : IDisposable
     [Fact]
     public async Task And_a_reload_tell_of_values_that_are_not_understood_once()
     {
-        await using var service = Service(RunningApi.Options with { Notices = ["old"] });
+        var secured = RunningApi.Options with { Authentication = new("admin", "secret") };
+        await using var service = Service(secured with { Notices = ["old"] });
         await service.StartAsync(Stop);
-        var odd = RunningApi.Options with { Notices = ["old", "verify_client: requierd"] };
+        var odd = secured with { Notices = ["old", "server_tokens: loud"] };
         await service.ApplyAsync(odd, Stop);
         await service.ApplyAsync(odd, Stop);
-        Assert.Equal(["verify_client: requierd"], _log.Of(LogLevel.Warning));
+        Assert.Equal(["server_tokens: loud"], _log.Of(LogLevel.Warning));
     }
 
     private RestService Service(RestApiOptions options)

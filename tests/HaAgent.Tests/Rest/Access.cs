@@ -73,7 +73,7 @@ public class Access
     [InlineData("localhost", 202)]
     [InlineData("10.0.0.0/8", 403)]
     [InlineData("10.0.0.7,127.0.0.0/8", 202)]
-    [InlineData("10.0.0.0/99", 202)]
+    [InlineData("10.0.0.0/99", 403)]
     public async Task Is_denied_to_addresses_outside_the_list(string list, int expected)
     {
         var options = RunningApi.Options with { Allowlist = [.. list.Split(',')] };

@@ -91,6 +91,18 @@ public sealed class Under_TLS : IDisposable
     }
 
     [Fact]
+    public async Task ShowsSecrets_OnlyToAReaderWithAClientCertificate()
+    {
+        const string Request = "GET /config HTTP/1.0\r\n\r\n";
+        var options = Options(ClientVerification.Optional);
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), options);
+        api.Store.HoldConfig("""{"postgresql":{"before_stop":"notify hunter2"}}""");
+        using var certificate = Client(_files);
+        Assert.Contains("<masked>", (await SecureClient.AskAsync(api, Request))!.Body);
+        Assert.Contains("hunter2", (await SecureClient.AskAsync(api, Request, certificate))!.Body);
+    }
+
+    [Fact]
     public async Task The_address_is_looked_at_before_the_certificate_and_the_password_after_it()
     {
         var options = Options(ClientVerification.Optional) with { Authentication = new("admin", "secret") };

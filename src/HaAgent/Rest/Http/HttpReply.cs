@@ -19,6 +19,9 @@ internal enum ReplyShape
 /// <summary>One answer, before it is put on the wire.</summary>
 internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType, ReadOnlyMemory<byte> Body)
 {
+    /// <summary>Keeps a browser from guessing another content type.</summary>
+    public const string NoSniff = "X-Content-Type-Options: nosniff";
+
     private static readonly ImmutableDictionary<int, HttpReply> StatusReplies =
         new[] { 200, 503 }.ToImmutableDictionary(
             code => code, code => new HttpReply(code, ReplyShape.StatusOnly, "", default));
@@ -36,8 +39,17 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
         new(code, ReplyShape.Full, "application/json", body);
 
     /// <summary>A bare sentence, as the action endpoints answer.</summary>
-    public static HttpReply Text(int code, string text) =>
-        new(code, ReplyShape.Full, "text/html", Encoding.UTF8.GetBytes(text));
+    /// <remarks>
+    /// Patroni labels it <c>text/html</c>. A sentence may repeat input, so it gets that label only if it has no
+    /// character that a browser could take for markup.
+    /// </remarks>
+    public static HttpReply Text(int code, string text)
+    {
+        var body = Encoding.UTF8.GetBytes(text);
+        return text.All(c => c is >= ' ' and <= '~' and not ('<' or '>' or '&'))
+            ? new(code, ReplyShape.Full, "text/html", body)
+            : new(code, ReplyShape.Full, "text/plain; charset=utf-8", body) { Header = NoSniff };
+    }
 
     public static HttpReply ErrorPage(int code) => ErrorPages.For(code);
 

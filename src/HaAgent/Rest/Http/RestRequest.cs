@@ -20,6 +20,9 @@ internal sealed class RestRequest(IHttpRequestFeature read, RequestTarget target
     /// <summary>Null: no such header.</summary>
     public string? Authorization => read.Headers.Authorization is [{ } first, ..] ? first : null;
 
+    /// <summary>The values of a header, separated by commas; null if it is absent.</summary>
+    public string? Header(string name) => read.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
+
     /// <summary>An IPv4 address also where it came in on a dual-stack socket.</summary>
     public IPAddress? RemoteAddress => connection.RemoteAddress;
 

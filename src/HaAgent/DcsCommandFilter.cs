@@ -1,0 +1,56 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Settings;
+
+namespace HaAgent;
+
+/// <summary>Enforces <c>haagent.commands_from_dcs: false</c> on the dynamic configuration. Not thread-safe.</summary>
+internal sealed partial class DcsCommandFilter(ILogger logger)
+{
+    private static readonly string[] ArchiveParameters = ["archive_command", "archive_library"];
+
+    private (string Ignored, bool StopsArchiving) _logged = ("", false);
+
+    /// <summary>A copy of the document without what this node must not apply. Logs each change of that set.</summary>
+    public JsonObject Apply(JsonObject dynamic, LocalConfiguration local)
+    {
+        var ignored = CommandPolicy.Read(local.Root).ForbiddenIn(dynamic).ToList();
+        var stopsArchiving = ignored.Exists(setting => IsArchiveParameter(setting.Path[^1])) && !ArchivesLocally(local);
+        Log(CommandSetting.Names(ignored), stopsArchiving);
+        return CommandSettings.Without(dynamic, ignored);
+    }
+
+    private void Log(string ignored, bool stopsArchiving)
+    {
+        if (ignored != _logged.Ignored && ignored.Length > 0)
+        {
+            LogIgnored(logger, ignored);
+        }
+
+        if (stopsArchiving && !_logged.StopsArchiving)
+        {
+            LogArchivingStops(logger);
+        }
+
+        _logged = (ignored, stopsArchiving);
+    }
+
+    private static bool IsArchiveParameter(string name) =>
+        ArchiveParameters.Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    private static bool ArchivesLocally(LocalConfiguration local) =>
+        local.Node("postgresql.parameters") is JsonObject parameters
+        && parameters.Any(pair => IsArchiveParameter(pair.Key));
+
+    [LoggerMessage(EventId = 6400, Level = LogLevel.Warning,
+        Message = "haagent.commands_from_dcs is false: ignoring {Settings} in the dynamic configuration. "
+            + "Move what this node needs to its local configuration")]
+    private static partial void LogIgnored(ILogger logger, string settings);
+
+    [LoggerMessage(EventId = 6401, Level = LogLevel.Error,
+        Message = "The archive command of the dynamic configuration is ignored, and there is no local one. "
+            + "With archive_mode on, WAL is not archived and fills the disk: "
+            + "set postgresql.parameters.archive_command in the local configuration")]
+    private static partial void LogArchivingStops(ILogger logger);
+}

@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Node;
+using HaAgent.Tests.Given;
+
+namespace HaAgent.Tests.Rest.Security;
+
+/// <summary>A request that reaches the HA loop keeps this node out of elections for one <c>ttl</c>.</summary>
+public class FailsafeCallerTests
+{
+    private const string Elsewhere = "198.51.100.7";
+
+    private int _promises;
+
+    [Theory]
+    [InlineData("allowlist_include_members: true")]
+    [InlineData("")]
+    [InlineData(SecuredApi.Password)]
+    public async Task Refuses_WhenNoMemberHasTheName(string restapi)
+    {
+        await using var api = await StartAsync(restapi, Replica(leaderHost: Elsewhere));
+        Assert.Equal(403, (await AskAsync(api, "stranger", SecuredApi.PasswordHeader)).Code);
+        Assert.Equal(0, _promises);
+    }
+
+    [Theory]
+    [InlineData("allowlist_include_members: true")]
+    [InlineData("allowlist: [0.0.0.0/0]")]
+    [InlineData("")]
+    public async Task Refuses_WhenAMembersNameComesFromAnotherAddress(string restapi)
+    {
+        await using var api = await StartAsync(restapi, Replica(leaderHost: Elsewhere));
+        Assert.Equal(403, (await AskAsync(api, "n2")).Code);
+        Assert.Equal(0, _promises);
+    }
+
+    [Fact]
+    public async Task DoesNotAddTheCallerToTheAllowlist()
+    {
+        await using var api = await StartAsync("allowlist_include_members: true", Replica(leaderHost: Elsewhere));
+        await AskAsync(api, "n2");
+        Assert.Equal(403, (await api.AskAsync("POST", "/reload")).Code);
+    }
+
+    [Fact]
+    public async Task Accepts_WhenTheLeadersMemberKeyHasExpired()
+    {
+        var status = Replica(leaderHost: SecuredApi.ExternalAddress().ToString());
+        await using var api = await StartAsync("allowlist_include_members: true", status);
+        Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
+    }
+
+    [Fact]
+    public async Task ChecksAgainstTheLastView_WhenTheDcsHasBeenDownForLongerThanTtl()
+    {
+        var status = Replica(leaderHost: SecuredApi.ExternalAddress().ToString());
+        await using var api = await StartAsync(
+            "allowlist_include_members: true", status with { Cluster = null, LastCluster = status.Cluster });
+        api.Store.IsSilent = true;
+        Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
+        Assert.Equal(403, (await AskAsync(api, "stranger")).Code);
+    }
+
+    [Fact]
+    public async Task Accepts_WhenTheAgentWasRestartedDuringTheOutage()
+    {
+        await using var api = await StartAsync("", Replica(leaderHost: Elsewhere) with { Cluster = null });
+        api.Store.IsSilent = true;
+        Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
+    }
+
+    [Fact]
+    public async Task Accepts_WhenTheCallerHasTheMembersPostgresAddress()
+    {
+        var member = new Member { Name = Nodes.Other, ConnUrl = $"postgres://{SecuredApi.ExternalAddress()}:5432/d" };
+        var status = Replica(leaderHost: Elsewhere).WithCluster(cluster => cluster with { Members = [member] });
+        await using var api = await StartAsync("", status);
+        Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
+    }
+
+    [Fact]
+    public async Task Accepts_WhenAMemberOnThisHostPublishesAnotherLoopbackAddress()
+    {
+        await using var api = await StartAsync("", Replica(leaderHost: "127.0.1.1"));
+        api.Source = null;
+        Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
+    }
+
+    [Theory]
+    [InlineData(SecuredApi.Password)]
+    [InlineData("allowlist: [SOURCE]")]
+    public async Task AcceptsALeaderBehindNat_WhenItHasThePasswordOrIsInTheAllowlist(string restapi)
+    {
+        restapi = restapi.Replace("SOURCE", SecuredApi.ExternalAddress().ToString(), StringComparison.Ordinal);
+        await using var api = await StartAsync(restapi, Replica(leaderHost: Elsewhere));
+        Assert.Equal("Accepted", (await AskAsync(api, "n2", SecuredApi.PasswordHeader)).Body);
+    }
+
+    /// <summary>The leader lock and the member key of n2 have expired. Only the failsafe key names it.</summary>
+    private static NodeStatus Replica(string leaderHost) => Nodes.Replica(RunningApi.Clock)
+        .WithSettings(settings => settings with { Failsafe = true })
+        .WithCluster(cluster => cluster with
+        {
+            Leader = null,
+            Failsafe = ImmutableSortedDictionary<string, string>.Empty.Add("n2", $"http://{leaderHost}:8008/patroni"),
+        });
+
+    private static Task<RawAnswer> AskAsync(RunningApi api, string name, string headers = "") => api.SendBodyAsync(
+        "POST",
+        "/failsafe",
+        $$"""{"name":"{{name}}","conn_url":"postgres://{{api.Source}}/d","api_url":"http://{{api.Source}}/patroni"}""",
+        headers);
+
+    private async Task<RunningApi> StartAsync(string restapi, NodeStatus status)
+    {
+        var source = SecuredApi.ExternalAddress();
+        var api = await SecuredApi.StartAsync(restapi, status: status);
+        api.Source = source;
+        api.Mailbox.Posted += () =>
+        {
+            _promises++;
+            api.Mailbox.Open()[^1].Finish(200, "Accepted");
+        };
+        return api;
+    }
+}
