@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
@@ -8,18 +9,8 @@ namespace HaAgent.Dcs.Records;
 internal static class TolerantJson
 {
     /// <summary>The value as a JSON element of the wanted kind; null when it is not JSON, or another kind.</summary>
-    public static JsonElement? Parse(string value, JsonValueKind wanted)
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(value);
-            return document.RootElement.ValueKind == wanted ? document.RootElement.Clone() : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
+    public static JsonElement? Parse(string value, JsonValueKind wanted) =>
+        JsonInput.TryParse(value, out var root, out _, allowDuplicates: true) && root.ValueKind == wanted ? root : null;
 
     public static JsonElement? Field(this JsonElement record, string name) =>
         record.TryGetProperty(name, out var field) && field.ValueKind != JsonValueKind.Null ? field : null;
