@@ -89,7 +89,7 @@ public sealed class A_stored_record
     [InlineData("""{"leader":"n1","sync_standby":"n0"}""", "n1", 0, "n0")]
     [InlineData("""{"leader":"n1","quorum":null,"sync_standby":null}""", "n1", 0, "")]
     [InlineData("""{"leader":"","quorum":2,"sync_standby":"n0"}""", "", 0, "")]
-    [InlineData("nonsense", "", 0, "")]
+    [InlineData("nonsense", "n/a (unreadable)", 0, "")]
     public void Of_synchronous_mode_names_leader_quorum_and_voters(string value, string leader, int quorum, string voters)
     {
         var sync = Parse(("sync", value)).Sync;

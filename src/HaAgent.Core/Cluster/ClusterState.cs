@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -52,6 +53,9 @@ public sealed record ClusterState
 
     public RecreatedSlots RecreatedSlots { get; init; } = RecreatedSlots.None;
 
+    /// <summary>The keys that could not be read. The other properties hold safe substitutes for them.</summary>
+    public ImmutableArray<UnreadableRecord> Unreadable { get; init; } = [];
+
     public DcsMark Mark { get; init; }
 
     /// <summary>
@@ -66,6 +70,8 @@ public sealed record ClusterState
     public NodeName LeaderName => Leader?.Name ?? NodeName.Nobody;
 
     public bool IsUnlocked => Leader is null;
+
+    public bool IsUnreadable(DcsRecord record) => !Unreadable.IsEmpty && Unreadable.Any(key => key.Record == record);
 
     public Member? Find(NodeName name)
     {
@@ -83,9 +89,13 @@ public sealed record ClusterState
     /// <summary>The member that holds the lock; a stub with that name when its own key is missing.</summary>
     public Member? LeaderMember => Leader is { } leader ? Find(leader.Name) ?? new Member { Name = leader.Name } : null;
 
-    /// <summary>True for a decimal system identifier: all digits, at least ten of them.</summary>
-    public bool HasValidInitialize =>
-        Initialize is { Length: >= 10 } text && text.AsSpan().IndexOfAnyExceptInRange('0', '9') < 0;
+    /// <summary>True for a decimal system identifier: at least ten digits, and at most 64 bits.</summary>
+    public bool HasValidInitialize => IsSystemIdentifier(Initialize);
+
+    /// <inheritdoc cref="HasValidInitialize"/>
+    public static bool IsSystemIdentifier(string? text) =>
+        text is { Length: >= 10 and <= 20 } && text.AsSpan().IndexOfAnyExceptInRange('0', '9') < 0
+        && ulong.TryParse(text, CultureInfo.InvariantCulture, out _);
 
     /// <summary>The timeline that the last leader was on: unknown without <c>/history</c>, 1 for an empty list.</summary>
     /// <remarks>The history names only the parent. Its successor has the next number, unless that one was taken already.</remarks>
@@ -158,6 +168,9 @@ public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<strin
     public static readonly SyncState Off = new(NodeName.Nobody, 0, [], DcsVersion.Absent);
 
     public bool IsActive => !Leader.IsNobody;
+
+    /// <summary>Such a record is active and names no member, so no member can win an election.</summary>
+    public bool IsUnreadable => Leader == NodeName.Unreadable;
 
     /// <summary>Whether both name the same leader, quorum and standbys, whatever their versions.</summary>
     public bool HasContentOf(SyncState other) =>

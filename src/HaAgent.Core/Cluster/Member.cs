@@ -62,6 +62,11 @@ public sealed record Member
     /// <summary>Its data directory may lack commits that were acknowledged under its name.</summary>
     public bool IsDataUnverified { get; init; }
 
+    /// <summary>
+    /// The record is unreadable. The addresses and tags are from the last good one, if any; the rest is unknown.
+    /// </summary>
+    public bool IsUnreadable { get; init; }
+
     /// <summary>The lease the key hangs on.</summary>
     public long LeaseId { get; init; }
     public DcsVersion KeyVersion { get; init; }

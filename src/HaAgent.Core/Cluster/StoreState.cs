@@ -55,7 +55,8 @@ public sealed record StoreState
         }
 
         // A lease takes all its keys with it in one revision; a release deletes the leader key alone.
-        bool? byExpiry = LastLed.Find(lost) is null ? null : cluster.Find(lost) is null;
+        var isUnknown = LastLed.Find(lost) is null || cluster.Find(lost) is { IsUnreadable: true };
+        bool? byExpiry = isUnknown ? null : cluster.Find(lost) is null;
         var early = byExpiry == true && lost != self && LeaderSignAt is { } sign && at - sign < ttl - LeaderLoss.ExpirySlack;
         return this with { Loss = new(at, lost, byExpiry, early) };
     }

@@ -77,10 +77,13 @@ public sealed record FailsafeState
             };
         }
 
+        // An unreadable list may have replaced one without this node.
+        var mayBeLeftOut = cluster.IsUnreadable(DcsRecord.Failsafe)
+            || (list is { IsEmpty: false } && !list.ContainsKey(self.Value));
         return this with
         {
             LastList = list,
-            IsUnlisted = !isGivenAway && (isOn || MayRelyOnMembers) && list is { IsEmpty: false } && !list.ContainsKey(self.Value),
+            IsUnlisted = !isGivenAway && (isOn || MayRelyOnMembers) && mayBeLeftOut,
 
             // Whoever gives the key away has stopped writing, and relies on nobody's word any more.
             Promise = isGivenAway && Promise is { IsKeySeen: true } ? null : Promise,

@@ -23,6 +23,7 @@ internal sealed class Cycle(
 
     private readonly ILogger _heartbeat = parts.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
     private readonly KnownLines _known = new(logger);
+    private readonly UnreadableRecordReporter _unreadable = new(logger);
     private ConfigDocument? _configSeen;
     private (string RuleId, ReasonId Reason) _lastLogged;
     private bool _firingSeen;
@@ -154,6 +155,7 @@ internal sealed class Cycle(
         }
 
         _firingSeen = v.Guard.Fired;
+        _unreadable.Report(v.Cluster);
         _known.Write(v, ruled.Decision);
         var reason = ruled.Decision.Reason;
         var text = ReasonText.Render(v.Self, reason, v.Settings.Pause);

@@ -6,6 +6,10 @@ public readonly record struct NodeName(string Value)
 {
     public static readonly NodeName Nobody = new("");
 
+    /// <summary>Stands for the name in an unreadable record. It is neither empty nor the name of a member.</summary>
+    /// <remarks>A member's name is one segment of its key, so it has no slash.</remarks>
+    public static readonly NodeName Unreadable = new("n/a (unreadable)");
+
     public bool IsNobody => string.IsNullOrEmpty(Value);
 
     public override string ToString() => Value ?? "";

@@ -6,7 +6,13 @@ public readonly record struct Timeline(uint Value) : IComparable<Timeline>
 {
     public static readonly Timeline Unknown;
 
+    /// <summary>The highest id that is accepted from outside. Ids up to it leave room for any arithmetic.</summary>
+    public const uint Limit = 0xFFFFFF;
+
     public bool IsKnown => Value != 0;
+
+    /// <summary><see cref="Unknown"/> unless the number is from 1 to <see cref="Limit"/>.</summary>
+    public static Timeline FromInput(long? number) => number is > 0 and <= Limit ? new((uint)number) : Unknown;
 
     /// <summary>The highest of them; <see cref="Unknown"/> when there is none.</summary>
     public static Timeline Max(params ReadOnlySpan<Timeline> timelines)

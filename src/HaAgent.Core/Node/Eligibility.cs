@@ -137,7 +137,7 @@ internal static class Eligibility
         }
 
         var answer = Candidates.Of(v, loss.Leader)?.Answer;
-        var isDown = v.Cluster?.Find(loss.Leader) is { IsRunning: false }
+        var isDown = v.Cluster?.Find(loss.Leader) is { IsRunning: false, IsUnreadable: false }
             || answer is PeerAnswer.Unreachable { Why: PeerSilence.NoPosition };
         return loss.Leader == v.Self || answer is PeerAnswer.Answered { InRecovery: true }
             || (loss.ByExpiry == false && isDown);

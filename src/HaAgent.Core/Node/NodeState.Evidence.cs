@@ -180,7 +180,7 @@ public sealed partial record NodeState
     private DataEvidence WithClusterFacts(DataEvidence data, NodeView v, ClusterState cluster)
     {
         var record = data.Record;
-        if (Store.Rollback is null && cluster.HasValidInitialize)
+        if (Store.Rollback is null && cluster.HasValidInitialize && !cluster.Sync.IsUnreadable)
         {
             var sync = record.Sync.HasContentOf(cluster.Sync) ? record.Sync : cluster.Sync with { Version = default };
             record = record with { Dcs = cluster.Mark, Sync = sync };
@@ -216,7 +216,8 @@ public sealed partial record NodeState
     private static bool MustStayUnverified(NodeView v, DataEvidence data, SyncState sync)
     {
         var isNamed = !sync.Voters.IsEmpty && SyncElection.IsNamed(sync, v.Self);
-        return SyncElection.IsInForce(v) && (isNamed || data.BehindAt is not null);
+        var mayBeNamed = isNamed || v.Cluster is { Sync.IsUnreadable: true };
+        return SyncElection.IsInForce(v) && (mayBeNamed || data.BehindAt is not null);
     }
 
     /// <summary>The server streams on the primary's timeline and has reached the position in <c>/status</c>.</summary>

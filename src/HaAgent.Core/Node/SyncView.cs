@@ -53,7 +53,8 @@ internal static class SyncView
             return cluster.Sync.IsActive ? new Change.NoSync(cluster.Sync.Version) : null;
         }
 
-        if (state.MustEmptySync || v.State.Store.Rollback?.StaleSync == cluster.Sync.Version)
+        if (state.MustEmptySync || cluster.Sync.IsUnreadable
+            || v.State.Store.Rollback?.StaleSync == cluster.Sync.Version)
         {
             return new Change.OfSync(Quorum: 0, Standbys: [], cluster.Sync.Version);
         }
@@ -192,7 +193,9 @@ internal static class SyncView
         }
 
         /// <summary>Who may lead after this node. Its own name in <c>/sync</c> counts for nothing: it has everything.</summary>
-        public ElectionRule Of(SyncState sync) => sync.IsActive ? new(Of([.. sync.Voters, sync.Leader.Value]), sync.Quorum) : ElectionRule.OnlyThisNode;
+        public ElectionRule Of(SyncState sync) => sync is { IsActive: true, IsUnreadable: false }
+            ? new(Of([.. sync.Voters, sync.Leader.Value]), sync.Quorum)
+            : ElectionRule.OnlyThisNode;
 
         public ImmutableArray<string> Names(MemberSet some) => [.. _names.Where((_, place) => (some.Bits >> place & 1) != 0)];
     }

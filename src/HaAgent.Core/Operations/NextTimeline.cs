@@ -26,7 +26,8 @@ internal static class NextTimeline
     private static bool IsReserved(NodeView v) =>
         v.State.Promotion.Reserved.IsKnown && v.Cluster?.Timelines.Highest == v.State.Promotion.Reserved;
 
-    private static Timeline Unused(NodeView v) => new(HighestKnown(v).Value + 1);
+    // A number above the limit could not be read back from the DCS, so its reservation would never complete.
+    private static Timeline Unused(NodeView v) => new(Math.Min(HighestKnown(v).Value, Timeline.Limit - 1) + 1);
 
     /// <summary>Also of members that are gone: a server that died as leader comes back with its timeline.</summary>
     private static Timeline HighestKnown(NodeView v)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
@@ -63,7 +64,7 @@ internal static class Gates
 
         // First contact with a store that knows no cluster: only the node that is primary (or stopped) may name it. A standby cluster has none.
         Rule.Automatic("G60", v => v.Settings.Standby is null && HasNoName(v) && v.Unlocked() && !v.State.Store.HasJoined && v.IsReplica()
-            && !v.State.Store.HasRolledBack
+            && !v.State.Store.HasRolledBack && !IsNameUnreadable(v)
             ? new Exit(1, StopFirst: false, ReasonId.RunningAsReplicaWithoutInitialize)
             : null),
 
@@ -85,7 +86,10 @@ internal static class Gates
     /// </summary>
     private static bool MayNameCluster(NodeView v) => v.Paused()
         ? v.State.Store.HasJoined && v.Cluster?.Initialize is null && ((v.HasKey() && v.HasLease()) || v.IsLongUnled())
-        : v.HasKey() || (v.Unlocked() && !v.State.Store.HasJoined);
+        : v.HasKey() || (v.Unlocked() && !v.State.Store.HasJoined && !IsNameUnreadable(v));
+
+    /// <summary>A cluster exists, so this is no first contact. The next leader rewrites the key.</summary>
+    private static bool IsNameUnreadable(NodeView v) => v.Cluster?.IsUnreadable(DcsRecord.Initialize) == true;
 
     private static Decision? RepairAfterRollback(NodeView v)
     {

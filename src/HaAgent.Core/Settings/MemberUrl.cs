@@ -3,6 +3,40 @@ namespace HaAgent.Core.Settings;
 /// <summary>The <c>api_url</c> and <c>conn_url</c> of a member's record.</summary>
 public static class MemberUrl
 {
+    private const int MaxLength = 1024;
+
+    /// <summary>Whether a <c>conn_url</c> may be written to <c>primary_conninfo</c> and the password file.</summary>
+    public static bool IsSafeConnUrl(string url)
+    {
+        if (url is not { Length: <= MaxLength }
+            || url.Split('/') is not ["postgres:" or "postgresql:", "", var host, ..])
+        {
+            return false;
+        }
+
+        return PrintableText.IsPrintable(Uri.UnescapeDataString(url)) && !host.Any(char.IsWhiteSpace);
+    }
+
+    /// <summary>Whether an <c>api_url</c> may be shown and, if it is a URL at all, given to an HTTP client.</summary>
+    public static bool IsSafeApiUrl(string url)
+    {
+        if (url is not { Length: <= MaxLength } || !PrintableText.IsPrintable(url))
+        {
+            return false;
+        }
+
+        try
+        {
+            // Uri checks an international host name only when it is used.
+            return !Uri.TryCreate(WithBrackets(url), UriKind.Absolute, out var parsed)
+                || parsed.IdnHost.Length <= PrintableText.MaxNameLength;
+        }
+        catch (UriFormatException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>
     /// An IPv6 address in brackets, as a URL needs it. Patroni publishes its settings as they are written, <c>http://::1:8008/patroni</c> too.
     /// </summary>

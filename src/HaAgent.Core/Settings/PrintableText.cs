@@ -9,6 +9,12 @@ public static class PrintableText
     /// <summary>How many characters <see cref="Excerpt"/> keeps.</summary>
     public const int ExcerptLength = 100;
 
+    /// <summary>The most characters that <see cref="IsName"/> accepts.</summary>
+    public const int MaxNameLength = 255;
+
+    /// <summary>Whether the text is acceptable as a member name, a state or a similar word.</summary>
+    public static bool IsName(string text) => text is { Length: <= MaxNameLength } && IsPrintable(text);
+
     /// <summary>Whether <see cref="Escape"/> would leave the text as it is.</summary>
     public static bool IsPrintable(ReadOnlySpan<char> text)
     {

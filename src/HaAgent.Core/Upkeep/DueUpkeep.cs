@@ -13,6 +13,7 @@ internal static class DueUpkeep
         ("the check of the status record", (v, _) => StatusRecordDuty.Due(v)),
         ("the check of the failsafe record", FailsafeRecordDuty.Due),
         ("the check of the history record", (v, _) => HistoryDuty.Due(v)),
+        ("the check of the record of recreated slots", (v, _) => RecreatedSlotsDuty.Due(v)),
         ("the check of the PostgreSQL configuration", (v, _) => ConfigurationDuty.Due(v)),
         ("the check of the replication slots", (v, _) => SlotsDuty.Due(v)),
         ("the check for a checkpoint", (v, _) => Checkpoint(v)),

@@ -22,6 +22,8 @@ internal abstract record Duty(string Name)
     /// <summary>Rebuild the history from the local history file of <paramref name="Timeline"/>; 1: write an empty one.</summary>
     public sealed record WriteHistory(Timeline Timeline, ImmutableArray<HistoryLine> Stored) : Duty("history record");
 
+    public sealed record RepairRecreatedSlots(string Json, DcsVersion Over) : Duty("record of recreated slots");
+
     public sealed record Apply(ApplyPlan Plan, AppliedConfiguration Applied) : Duty("PostgreSQL configuration");
 
     public sealed record ChangeSlots(ImmutableArray<SlotChange> Changes) : Duty("replication slots");

@@ -21,7 +21,8 @@ internal static class FailsafeRecordDuty
         if (!v.Settings.Failsafe)
         {
             // Emptied once the mode is off: then nobody goes by it any more.
-            return cluster.Failsafe is { IsEmpty: false } ? Write(ImmutableSortedDictionary<string, string>.Empty, cluster) : null;
+            var isInUse = cluster.Failsafe is { IsEmpty: false } || cluster.IsUnreadable(DcsRecord.Failsafe);
+            return isInUse ? Write(ImmutableSortedDictionary<string, string>.Empty, cluster) : null;
         }
 
         var wanted = Members(v, cluster, identity);

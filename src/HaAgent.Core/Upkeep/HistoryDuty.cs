@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
@@ -32,6 +33,7 @@ internal static class HistoryDuty
         var isThere = own.Value == 1
             ? stored.IsEmpty
             : !stored.IsEmpty && stored[^1].NewLeader is not null && cluster.ClusterTimeline == own && cluster.Timelines.Highest >= own;
-        return isThere ? null : new(own, stored);
+        var needsRepair = cluster.IsUnreadable(DcsRecord.History) || cluster.IsUnreadable(DcsRecord.Timelines);
+        return isThere && !needsRepair ? null : new(own, stored);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class HistoryKeeper(IDcs dcs, IPostgresServer postgres)
         }
 
         var record = HistoryRecordWriter.Write(lines);
-        var history = record == HistoryRecordWriter.Write(duty.Stored)
+        var history = record == HistoryRecordWriter.Write(duty.Stored) && !IsUnreadable(v, DcsRecord.History)
             ? WriteOutcome.Written
             : await dcs.WriteAsync(DcsRecord.History, record, null, notAfter, stop);
         return (history, await WriteNumbersAsync(v, duty.Timeline, lines, notAfter, stop));
@@ -34,13 +34,22 @@ internal sealed class HistoryKeeper(IDcs dcs, IPostgresServer postgres)
     private async Task<WriteOutcome> WriteNumbersAsync(
         NodeView v, Timeline own, ImmutableArray<HistoryLine> lines, Instant notAfter, CancellationToken stop)
     {
-        if (lines.IsEmpty || v.Cluster is not { Timelines: var seen } || (seen.Current == own && seen.Leader == v.Self && seen.Highest >= own))
+        if (v.Cluster is not { Timelines: var seen })
+        {
+            return WriteOutcome.Written;
+        }
+
+        var isCurrent = lines.IsEmpty || (seen.Current == own && seen.Leader == v.Self && seen.Highest >= own);
+        if (isCurrent && !IsUnreadable(v, DcsRecord.Timelines))
         {
             return WriteOutcome.Written;
         }
 
         var highest = seen.Highest > own ? seen.Highest : own;
-        var value = TimelineNumbersWriter.Write(new(highest, own, v.Self, new(lines[^1].ParentTimeline, lines[^1].SwitchPoint), seen.Version));
+        var parent = lines.IsEmpty ? WalPosition.Unknown : new(lines[^1].ParentTimeline, lines[^1].SwitchPoint);
+        var value = TimelineNumbersWriter.Write(new(highest, own, v.Self, parent, seen.Version));
         return await dcs.WriteAsync(DcsRecord.Timelines, value, seen.Version, notAfter, stop);
     }
+
+    private static bool IsUnreadable(NodeView v, DcsRecord record) => v.Cluster?.IsUnreadable(record) == true;
 }

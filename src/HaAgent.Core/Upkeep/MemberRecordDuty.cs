@@ -19,7 +19,8 @@ internal static partial class MemberRecordDuty
         }
 
         var json = Json(v, identity);
-        var missing = cluster.Find(v.Self) is not { } own || (v.HasLease() && v.State.Leadership.LeaseId != 0 && own.LeaseId != v.State.Leadership.LeaseId);
+        var missing = cluster.Find(v.Self) is not { } own || IsOverwritten(own)
+            || (v.HasLease() && v.State.Leadership.LeaseId != 0 && own.LeaseId != v.State.Leadership.LeaseId);
 
         // The store's client knows best which lease the record is to hang on. Where its view and ours differ for a while (the key is
         // about to move to a new lease), asking it again at once would bring the same answer at once, for ever.
@@ -63,6 +64,10 @@ internal static partial class MemberRecordDuty
 
     /// <summary>Positions alone are published at each tick, and the first time.</summary>
     public static bool IsTime(NodeView v, Instant? last) => v.IsTick || last is null;
+
+    /// <summary>An agent writes only readable records, and always with a lease.</summary>
+    private static bool IsOverwritten(Member own) =>
+        own.IsUnreadable || (own.LeaseId == 0 && own.KeyVersion != DcsVersion.Absent);
 
     private static int RollbackReports(NodeView v) =>
         v.Cluster?.Members.Count(member => member.ReportsDcsRollback && member.Name != v.Self) ?? 0;

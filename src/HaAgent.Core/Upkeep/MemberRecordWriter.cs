@@ -149,12 +149,13 @@ public static class MemberRecordWriter
 
         if (fields.Trouble is { } trouble)
         {
-            about["trouble"] = trouble;
+            about["trouble"] = PrintableText.Escape(trouble); // it may quote the output of a program
         }
 
         if (!fields.InvalidSettings.IsEmpty)
         {
-            var messages = fields.InvalidSettings.Take(MostInvalidSettings).Select(s => (JsonNode)s.Message);
+            var messages = fields.InvalidSettings.Take(MostInvalidSettings)
+                .Select(s => (JsonNode)PrintableText.Escape(s.Message));
             about["invalid_settings"] = new JsonArray([.. messages]);
         }
 

@@ -57,7 +57,9 @@ internal static class SlotsDuty
             retained = retained.SetItems(cluster.Status.RetainSlots.Select(name => KeyValuePair.Create(name, v.At)));
         }
 
-        var present = cluster.Members.Where(member => !member.Tags.NoStream).Select(member => member.Name.SlotName())
+        // A key that was never readable may belong to no server, and its slot would then keep WAL for ever.
+        var members = cluster.Members.Where(member => member is not { IsUnreadable: true, ConnUrl: null });
+        var present = members.Where(member => !member.Tags.NoStream).Select(member => member.Name.SlotName())
             .Except(v.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name)); // they stay by themselves
         retained = retained.SetItems(present.Select(name => KeyValuePair.Create(name, v.At)));
         return retained.RemoveRange(retained.Where(entry => entry.Value + v.Settings.MemberSlotsTtl <= v.At).Select(entry => entry.Key));

@@ -62,7 +62,7 @@ internal sealed class SyncWarnings(ILogger logger)
         ? cluster.Sync.Voters.FirstOrDefault(name => !cluster.Members.Any(member => string.Equals(member.Name.Value, name, StringComparison.OrdinalIgnoreCase)))
         : null;
 
-    private static string Describe(SyncState sync) => sync.IsActive
+    private static string Describe(SyncState sync) => sync is { IsActive: true, IsUnreadable: false }
         ? string.Create(CultureInfo.InvariantCulture, $"leader {sync.Leader}, quorum {sync.Quorum}, standbys [{string.Join(',', sync.Voters.Order(StringComparer.Ordinal))}]")
         : "empty or invalid";
 

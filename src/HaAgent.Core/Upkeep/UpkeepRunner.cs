@@ -123,6 +123,9 @@ internal sealed class UpkeepRunner(
                 }
 
                 break;
+            case Duty.RepairRecreatedSlots repair:
+                Report(duty, await dcs.WriteAsync(DcsRecord.RecreatedSlots, repair.Json, repair.Over, budget, limit));
+                break;
             case Duty.Apply apply:
                 var before = node.State.Server.Applied;
                 node.Apply(new ConfigurationBegun());

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
 using Microsoft.Extensions.Logging;
@@ -282,7 +283,8 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
         if (key.Value != self.Value)
         {
-            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld($"the leader key holds '{key.Value}'"));
+            var holder = PrintableText.Excerpt(key.Value);
+            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld($"the leader key holds '{holder}'"));
         }
 
         if (key.Lease != current.Id)

@@ -111,7 +111,11 @@ internal static class EtcdTransactions
     }
 
     public static StoredKey Stored(KeyValue key, string prefix) => new(
-        key.Key.ToStringUtf8()[prefix.Length..], key.Value.ToStringUtf8(), key.ModRevision, key.CreateRevision, key.Lease);
+        StoredText.Decode(key.Key.Span[Encoding.UTF8.GetByteCount(prefix)..]),
+        StoredText.Decode(key.Value.Span),
+        key.ModRevision,
+        key.CreateRevision,
+        key.Lease);
 
     private static TxnResponse? Nested(TxnResponse response) =>
         response.Responses.FirstOrDefault(answer => answer.ResponseTxn is not null)?.ResponseTxn;

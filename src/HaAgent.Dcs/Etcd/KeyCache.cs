@@ -218,7 +218,7 @@ internal sealed class KeyCache(NodeName self)
 
             // Requests and settings are also written by this process, but by its REST API and not by the loop.
             DcsKeys.Failover or DcsKeys.Config => before?.Value != now?.Value,
-            _ => before?.Value != now?.Value && !isOwn && !(name == DcsKeys.Member(self) && now is not null),
+            _ => before?.Value != now?.Value && !isOwn && !(name == DcsKeys.Member(self) && now is { Lease: not 0 }),
         };
     }
 

@@ -4,7 +4,8 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>Turns all keys of a cluster into one state. Unknown keys and fields are ignored. An invalid value counts as missing.</summary>
+/// <summary>Turns all keys of a cluster into one state. Unknown keys and fields are ignored. Never throws.</summary>
+/// <remarks>Each invalid key is listed in <see cref="ClusterState.Unreadable"/>.</remarks>
 public static class ClusterStateParser
 {
     /// <param name="keys">Names without the cluster's prefix, e.g. <c>members/n0</c>.</param>
@@ -12,47 +13,88 @@ public static class ClusterStateParser
         IEnumerable<(string Key, string Value, long ModRevision, long CreateRevision, long Lease)> keys) =>
         Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
 
-    /// <param name="earlier">Members whose keys are the same as there are not read again; null: all are read.</param>
+    /// <param name="earlier">
+    /// The previous result, or null. It supplies the last good values, and the members whose keys have not changed.
+    /// </param>
     internal static ClusterState Parse(
         IEnumerable<StoredKey> keys, ClusterState? earlier = null, ulong clusterId = 0, long epoch = 0)
     {
         var byName = keys.ToDictionary(key => key.Name, StringComparer.Ordinal);
         StoredKey? Find(string name) => byName.GetValueOrDefault(name);
+        var problems = new RecordProblems();
+
+        // Values from before a restore of the DCS may be from another history.
+        var last = earlier?.Epoch == epoch && earlier.Mark.ClusterId == clusterId ? earlier : ClusterState.Empty;
         return new()
         {
-            Initialize = Find(DcsKeys.Initialize)?.Value,
-            Config = Find(DcsKeys.Config) is { } config ? ReadConfig(config) : null,
+            Initialize = Find(DcsKeys.Initialize) is { } initialize ? ReadInitialize(initialize, problems) : null,
+            Config = Find(DcsKeys.Config) is { } config ? ReadConfig(config, problems) : null,
             ConfigVersion = new(Find(DcsKeys.Config)?.ModRevision ?? 0),
             InitializeVersion = new(Find(DcsKeys.Initialize)?.ModRevision ?? 0),
-            Leader = Find(DcsKeys.Leader) is { } leader ? LeaderRecord.Read(leader) : null,
-            Members = ReadMembers(byName.Values, earlier),
-            Failover = Find(DcsKeys.Failover) is { } failover ? FailoverRecord.Read(failover) : FailoverRequest.None,
-            Sync = Find(DcsKeys.Sync) is { } sync ? SyncRecord.Read(sync) : SyncState.Off,
-            History = Find(DcsKeys.History) is { } history ? HistoryRecord.Read(history) : null,
-            Status = StatusRecord.Read(Find(DcsKeys.Status), Find(DcsKeys.LegacyOptime)),
-            RecreatedSlots = RecreatedSlotsRecord.Read(Find(DcsKeys.RecreatedSlots)),
-            Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe) : null,
+            Leader = Find(DcsKeys.Leader) is { } leader ? LeaderRecord.Read(leader, problems) : null,
+            Members = ReadMembers(byName.Values, last, problems),
+            Failover = Find(DcsKeys.Failover) is { } failover
+                ? FailoverRecord.Read(failover, problems)
+                : FailoverRequest.None,
+            Sync = Find(DcsKeys.Sync) is { } sync ? SyncRecord.Read(sync, problems) : SyncState.Off,
+            History = Find(DcsKeys.History) is { } history ? HistoryRecord.Read(history, last.History, problems) : null,
+            Status = StatusRecord.Read(Find(DcsKeys.Status), Find(DcsKeys.LegacyOptime), last.Status, problems),
+            RecreatedSlots = RecreatedSlotsRecord.Read(Find(DcsKeys.RecreatedSlots), last.RecreatedSlots, problems),
+            Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe, problems) : null,
             FailsafeVersion = new(Find(DcsKeys.Failsafe)?.ModRevision ?? 0),
-            Timelines = Find(DcsKeys.Timelines) is { } timelines ? TimelineNumbersRecord.Read(timelines) : TimelineNumbers.None,
+            Timelines = Find(DcsKeys.Timelines) is { } timelines
+                ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
+                : TimelineNumbers.None,
             Mark = new(clusterId, MarkRevision(byName.Values)),
             Epoch = epoch,
+            Unreadable = problems.All, // last, after all readers have run
         };
     }
 
     private static long MarkRevision(IEnumerable<StoredKey> keys) =>
         keys.Where(key => DcsKeys.CountsForMark(key.Name)).Select(key => key.ModRevision).DefaultIfEmpty().Max();
 
-    private static ConfigDocument? ReadConfig(StoredKey key) =>
-        DynamicDocument.Parse(key.Value) is null ? null : new(key.Value, new(key.ModRevision));
+    private static string ReadInitialize(StoredKey key, RecordProblems problems)
+    {
+        if (key.Value.Length == 0 || ClusterState.IsSystemIdentifier(key.Value))
+        {
+            return key.Value;
+        }
 
-    private static ImmutableArray<Member> ReadMembers(IEnumerable<StoredKey> keys, ClusterState? earlier)
+        problems.Add(key, "the value is not a PostgreSQL system identifier");
+        return PrintableText.Excerpt(key.Value);
+    }
+
+    private static ConfigDocument? ReadConfig(StoredKey key, RecordProblems problems)
+    {
+        // A bad setting inside the document is reported as such, and leaves the other settings readable.
+        if (DynamicDocument.Parse(key.Value) is not null)
+        {
+            return new(key.Value, new(key.ModRevision));
+        }
+
+        problems.Add(key, "the value is not a JSON object");
+        return null;
+    }
+
+    private static ImmutableArray<Member> ReadMembers(
+        IEnumerable<StoredKey> keys, ClusterState last, RecordProblems problems)
     {
         var members = ImmutableArray.CreateBuilder<Member>();
         foreach (var key in keys)
         {
-            if (DcsKeys.TryMember(key.Name, out var name))
+            if (!DcsKeys.TryMember(key.Name, out var name))
             {
-                members.Add(earlier?.Find(name) is { } known && MemberRecord.WasReadFrom(known, key) ? known : MemberRecord.Read(name, key));
+                continue;
+            }
+
+            if (PrintableText.IsName(name.Value))
+            {
+                members.Add(MemberRecord.Read(name, key, last.Find(name), problems));
+            }
+            else
+            {
+                problems.Add(key, "the name of the key is not a member name");
             }
         }
 

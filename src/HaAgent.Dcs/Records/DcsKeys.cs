@@ -56,6 +56,10 @@ public sealed class DcsKeys
         _ => throw new System.Diagnostics.UnreachableException(),
     };
 
+    /// <summary>The inverse of <see cref="NameOf"/>; null for any other key.</summary>
+    internal static DcsRecord? RecordOf(string name) =>
+        Enum.GetValues<DcsRecord>().Where(record => NameOf(record) == name).Cast<DcsRecord?>().FirstOrDefault();
+
     /// <summary>The member a key belongs to: <c>members/x</c> and nothing deeper.</summary>
     internal static bool TryMember(string name, out NodeName member)
     {

@@ -2,36 +2,60 @@ using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
 /// <summary>The <c>failover</c> key: an operator's request.</summary>
 internal static class FailoverRecord
 {
-    public static FailoverRequest Read(StoredKey key)
+    private static readonly FieldRule[] Rules =
+    [
+        FieldRule.ShortText("leader"),
+        FieldRule.ShortText("member"),
+        FieldRule.Text("scheduled_at", ScheduleRange.Description, text => Time(text) is not null),
+    ];
+
+    /// <remarks>
+    /// An unreadable record holds no request. Ignoring only the bad field would turn a scheduled switchover into an
+    /// immediate one, or a switchover into a forced failover.
+    /// </remarks>
+    public static FailoverRequest Read(StoredKey key, RecordProblems problems)
     {
-        var version = new DcsVersion(key.ModRevision);
-        if (TolerantJson.Parse(key.Value, JsonValueKind.Object) is { } record)
+        var none = FailoverRequest.None with { Version = new(key.ModRevision) };
+        if (key.Value.Length == 0)
         {
-            return new(
-                Leader: new(record.Text("leader") ?? ""),
-                Candidate: new(record.Text("member") ?? ""),
-                ScheduledAt: Time(record.Text("scheduled_at")),
-                version)
-            {
-                AllowSlotLoss = record.Bool(FailoverRecordWriter.AllowSlotLoss) ?? false,
-            };
+            return none;
         }
 
-        // "leader:candidate", as the first versions wrote it; any other JSON holds no request.
+        // "leader:candidate", as the first versions wrote it.
         var parts = key.Value.Split(':', 2, StringSplitOptions.TrimEntries);
-        return parts.Length == 2 && !LooksLikeJson(key.Value)
-            ? new(new(parts[0]), new(parts[1]), null, version)
-            : FailoverRequest.None with { Version = version };
+        if (parts.Length == 2 && !LooksLikeJson(key.Value) && parts.All(PrintableText.IsName))
+        {
+            return none with { Leader = new(parts[0]), Candidate = new(parts[1]) };
+        }
+
+        if (problems.ReadObject(key, Check) is not { } record)
+        {
+            return none;
+        }
+
+        return none with
+        {
+            Leader = new(record.Text("leader") ?? ""),
+            Candidate = new(record.Text("member") ?? ""),
+            ScheduledAt = Time(record.Text("scheduled_at")),
+            AllowSlotLoss = record.Bool(FailoverRecordWriter.AllowSlotLoss) ?? false,
+        };
     }
+
+    private static string? Check(JsonElement record) => FieldRule.Check(record, Rules);
 
     private static bool LooksLikeJson(string value) => value.TrimStart() is ['{' or '[' or '"', ..];
 
     private static DateTimeOffset? Time(string? text) =>
-        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var at) ? at : null;
+        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var at)
+        && ScheduleRange.Contains(at)
+            ? at
+            : null;
 }

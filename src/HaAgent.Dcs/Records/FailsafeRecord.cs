@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
 /// <summary>The <c>failsafe</c> key: member name to API URL.</summary>
 internal static class FailsafeRecord
 {
-    /// <summary>Null when it does not hold an object.</summary>
-    public static ImmutableSortedDictionary<string, string>? Read(StoredKey key)
+    /// <summary>Null when it is unreadable.</summary>
+    public static ImmutableSortedDictionary<string, string>? Read(StoredKey key, RecordProblems problems)
     {
-        if (TolerantJson.Parse(key.Value, JsonValueKind.Object) is not { } record)
+        if (problems.ReadObject(key, Check) is not { } record)
         {
             return null;
         }
@@ -22,4 +23,11 @@ internal static class FailsafeRecord
 
         return urls.ToImmutable();
     }
+
+    private static string? Check(JsonElement record) =>
+        record.EnumerateObject().All(IsEntry) ? null : "an entry is not a member name with a URL";
+
+    private static bool IsEntry(JsonProperty entry) =>
+        PrintableText.IsName(entry.Name) && entry.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null
+        && MemberUrl.IsSafeApiUrl(entry.Value.GetString() ?? "");
 }

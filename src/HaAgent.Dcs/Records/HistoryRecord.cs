@@ -8,29 +8,27 @@ namespace HaAgent.Dcs.Records;
 /// <summary>The <c>history</c> key: lines of three, four or five elements.</summary>
 internal static class HistoryRecord
 {
-    /// <remarks>
-    /// A line that cannot be read becomes a line with an unknown timeline. Then the cluster's timeline is unknown too, which is not the same as
-    /// an empty history.
-    /// </remarks>
-    public static ImmutableArray<HistoryLine> Read(StoredKey key) =>
-        TolerantJson.Parse(key.Value, JsonValueKind.Array) is { } lines
-            ? [.. lines.EnumerateArray().Select(Line)]
-            : [Unreadable];
+    /// <returns>
+    /// For an unreadable record, <paramref name="lastGood"/>. Null leaves the cluster's timeline unknown, whereas an
+    /// empty history would mean timeline 1.
+    /// </returns>
+    public static ImmutableArray<HistoryLine>? Read(
+        StoredKey key, ImmutableArray<HistoryLine>? lastGood, RecordProblems problems) =>
+        problems.ReadArray(key, Check) is { } lines ? [.. lines.EnumerateArray().Select(Line)] : lastGood;
 
-    private static readonly HistoryLine Unreadable = new(Timeline.Unknown, Lsn.Unknown, "", null, null);
+    private static string? Check(JsonElement lines) => lines.EnumerateArray().All(IsLine)
+        ? null
+        : "a line does not begin with a timeline, an LSN and a reason";
 
-    private static HistoryLine Line(JsonElement line)
-    {
-        if (line.ValueKind != JsonValueKind.Array || line.GetArrayLength() < 3)
-        {
-            return Unreadable;
-        }
+    private static bool IsLine(JsonElement line) =>
+        line.ValueKind == JsonValueKind.Array && line.GetArrayLength() >= 3
+        && TolerantJson.Timeline(line[0]) is { IsKnown: true, Value: < Timeline.Limit }
+        && TolerantJson.Lsn(line[1]).IsKnown;
 
-        return new(
-            TolerantJson.Timeline(line[0]),
-            TolerantJson.Lsn(line[1]),
-            TolerantJson.Text(line[2]) ?? "",
-            line.GetArrayLength() > 3 ? TolerantJson.Text(line[3]) : null,
-            line.GetArrayLength() > 4 ? TolerantJson.Text(line[4]) : null);
-    }
+    private static HistoryLine Line(JsonElement line) => new(
+        TolerantJson.Timeline(line[0]),
+        TolerantJson.Lsn(line[1]),
+        TolerantJson.Text(line[2]) ?? "",
+        line.GetArrayLength() > 3 ? TolerantJson.Text(line[3]) : null,
+        line.GetArrayLength() > 4 ? TolerantJson.Text(line[4]) : null);
 }

@@ -1,13 +1,31 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
 /// <summary>The <c>leader</c> key: the holder's name as plain text.</summary>
 internal static class LeaderRecord
 {
-    /// <summary>Null when the name is empty: nobody holds the lock.</summary>
-    public static LeaderKey? Read(StoredKey key) => key.Value.Length == 0
-        ? null
-        : new(new NodeName(key.Value), new DcsVersion(key.ModRevision), key.Lease, key.CreateRevision);
+    /// <summary>A value that is no name is held by <see cref="NodeName.Unreadable"/>.</summary>
+    /// <returns>
+    /// Null for an empty value, as in Patroni. Even so, the lock can be acquired only once the key is gone.
+    /// </returns>
+    public static LeaderKey? Read(StoredKey key, RecordProblems problems)
+    {
+        if (key.Value.Length == 0)
+        {
+            problems.Add(key, "the value is empty, and no member can acquire the lock while the key exists");
+            return null;
+        }
+
+        var name = new NodeName(key.Value);
+        if (!PrintableText.IsName(key.Value))
+        {
+            problems.Add(key, "the value is not a member name, and no member can acquire the lock while it exists");
+            name = NodeName.Unreadable;
+        }
+
+        return new(name, new DcsVersion(key.ModRevision), key.Lease, key.CreateRevision);
+    }
 }

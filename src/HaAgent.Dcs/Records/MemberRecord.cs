@@ -10,26 +10,62 @@ namespace HaAgent.Dcs.Records;
 /// <summary>A member's record, as HaAgent or any version of Patroni writes it.</summary>
 internal static class MemberRecord
 {
-    public static Member Read(NodeName name, StoredKey key)
+    private static readonly FieldRule[] Rules =
+    [
+        FieldRule.Text("conn_url", "a postgres:// URL of printable characters", MemberUrl.IsSafeConnUrl),
+        FieldRule.Text("api_url", "a URL of printable characters", MemberUrl.IsSafeApiUrl),
+        FieldRule.ShortText("state"),
+        FieldRule.ShortText("role"),
+        FieldRule.ShortText("version"),
+        FieldRule.ShortText("replication_state"),
+        FieldRule.Lsn("xlog_location"),
+        FieldRule.Lsn("receive_lsn"),
+        FieldRule.Lsn("replay_lsn"),
+        FieldRule.TimelineId("timeline"),
+        new("tags", "a JSON object", tags => tags.ValueKind == JsonValueKind.Object),
+    ];
+
+    /// <param name="last">The member as it was read before, or null.</param>
+    /// <remarks>
+    /// For an unreadable record, the addresses and tags stay in force, so that replicas keep following the member and
+    /// elections still poll it. Its role and state do not: a key that was overwritten by hand has no lease, and a
+    /// "running primary" that never expires would block every election.
+    /// </remarks>
+    public static Member Read(NodeName name, StoredKey key, Member? last, RecordProblems problems)
     {
+        if (last is { IsUnreadable: false } && WasReadFrom(last, key))
+        {
+            return last;
+        }
+
         var member = new Member
         {
             Name = name,
             LeaseId = key.Lease,
             KeyVersion = new(key.ModRevision),
         };
-        if (key.Value.StartsWith("postgres", StringComparison.Ordinal))
+        if (MemberUrl.IsSafeConnUrl(key.Value) && ReadLegacy(member, key.Value) is var legacy
+            && MemberUrl.IsSafeApiUrl(legacy.ApiUrl ?? ""))
         {
-            return ReadLegacy(member, key.Value);
+            return legacy;
         }
 
-        return TolerantJson.Parse(key.Value, JsonValueKind.Object) is { } record
-            ? Read(member, record) with { Raw = key.Value }
-            : member;
+        if (problems.ReadObject(key, record => FieldRule.Check(record, Rules)) is { } readable)
+        {
+            return Read(member, readable) with { Raw = key.Value };
+        }
+
+        return member with
+        {
+            IsUnreadable = true,
+            ConnUrl = last?.ConnUrl,
+            ApiUrl = last?.ApiUrl,
+            Tags = last?.Tags ?? Tags.None,
+        };
     }
 
     /// <summary>Whether reading the key would give this member again.</summary>
-    public static bool WasReadFrom(Member member, StoredKey key) =>
+    private static bool WasReadFrom(Member member, StoredKey key) =>
         member.KeyVersion == new DcsVersion(key.ModRevision) && member.LeaseId == key.Lease && member.Raw == key.Value;
 
     private static Member Read(Member member, JsonElement record) => member with

@@ -1,12 +1,15 @@
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
 /// <summary>The <c>haagent/recreated_slots</c> key.</summary>
 internal static class RecreatedSlotsRecord
 {
-    public static RecreatedSlots Read(StoredKey? key)
+    private static readonly FieldRule[] Rules = [FieldRule.ShortText("member"), FieldRule.ShortText("at")];
+
+    public static RecreatedSlots Read(StoredKey? key, RecreatedSlots lastGood, RecordProblems problems)
     {
         if (key is null)
         {
@@ -14,9 +17,9 @@ internal static class RecreatedSlotsRecord
         }
 
         var version = new DcsVersion(key.ModRevision);
-        if (TolerantJson.Parse(key.Value, JsonValueKind.Object) is not { } record)
+        if (problems.ReadObject(key, Check) is not { } record)
         {
-            return new([], version);
+            return lastGood with { Version = version };
         }
 
         var slots = record.EnumerateObject()
@@ -25,4 +28,10 @@ internal static class RecreatedSlotsRecord
                 entry.Name, new(entry.Value.Text("member") ?? ""), entry.Value.Text("at") ?? ""));
         return new([.. slots.DistinctBy(slot => slot.Name)], version);
     }
+
+    private static string? Check(JsonElement record) =>
+        record.EnumerateObject().All(IsPrintable) ? null : "an entry is not short, printable text";
+
+    private static bool IsPrintable(JsonProperty entry) => PrintableText.IsName(entry.Name)
+        && (entry.Value.ValueKind != JsonValueKind.Object || FieldRule.Check(entry.Value, Rules) is null);
 }

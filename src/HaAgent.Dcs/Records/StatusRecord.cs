@@ -9,7 +9,13 @@ namespace HaAgent.Dcs.Records;
 /// <summary>The <c>status</c> key, or the bare position that old leaders wrote there or under <c>optime/leader</c>.</summary>
 internal static class StatusRecord
 {
-    public static ClusterStatus Read(StoredKey? status, StoredKey? legacyOptime)
+    private const int MaxSlotNameLength = 63;
+
+    private static readonly FieldRule Optime = FieldRule.Lsn("optime");
+
+    /// <remarks>The last good positions stay in force for an unreadable record: they are lower bounds.</remarks>
+    public static ClusterStatus Read(
+        StoredKey? status, StoredKey? legacyOptime, ClusterStatus lastGood, RecordProblems problems)
     {
         if ((status ?? legacyOptime) is not { } key)
         {
@@ -17,10 +23,14 @@ internal static class StatusRecord
         }
 
         var raw = status?.Value;
-        if (TolerantJson.Parse(key.Value, JsonValueKind.Object) is not { } record)
+        if (long.TryParse(key.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var bare))
         {
-            var bare = long.TryParse(key.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var optime) ? optime : 0;
             return ClusterStatus.Empty with { Optime = new((ulong)bare), Raw = raw };
+        }
+
+        if (problems.ReadObject(key, Check) is not { } record)
+        {
+            return lastGood with { Raw = raw };
         }
 
         var own = record.Structure("haagent", JsonValueKind.Object);
@@ -31,6 +41,13 @@ internal static class StatusRecord
             Raw = raw,
         };
     }
+
+    private static string? Check(JsonElement record) => RetainSlots(record).All(IsSlotName)
+        ? FieldRule.Check(record, Optime)
+        : "retain_slots is not a list of slot names";
+
+    private static bool IsSlotName(string name) => name.Length <= MaxSlotNameLength
+        && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '_');
 
     private static ImmutableDictionary<string, Lsn> Flushed(JsonElement? own)
     {

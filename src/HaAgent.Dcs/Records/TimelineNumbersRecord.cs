@@ -1,4 +1,3 @@
-using System.Text.Json;
 using HaAgent.Core.Cluster;
 
 namespace HaAgent.Dcs.Records;
@@ -6,16 +5,25 @@ namespace HaAgent.Dcs.Records;
 /// <summary>The <c>haagent/timelines</c> key.</summary>
 internal static class TimelineNumbersRecord
 {
-    public static TimelineNumbers Read(StoredKey key)
+    private static readonly FieldRule[] Rules =
+    [
+        FieldRule.TimelineId("highest"),
+        FieldRule.TimelineId("current"),
+        FieldRule.TimelineId("parent"),
+        FieldRule.Lsn("from"),
+        FieldRule.ShortText("leader"),
+    ];
+
+    public static TimelineNumbers Read(StoredKey key, TimelineNumbers lastGood, RecordProblems problems)
     {
         var version = new DcsVersion(key.ModRevision);
-        return TolerantJson.Parse(key.Value, JsonValueKind.Object) is { } record
+        return problems.ReadObject(key, fields => FieldRule.Check(fields, Rules)) is { } record
             ? new(
                 TolerantJson.Timeline(record.Field("highest")),
                 TolerantJson.Timeline(record.Field("current")),
                 new(record.Text("leader") ?? ""),
                 new(TolerantJson.Timeline(record.Field("parent")), record.Lsn("from")),
                 version)
-            : TimelineNumbers.None with { Version = version };
+            : lastGood with { Version = version };
     }
 }

@@ -42,8 +42,7 @@ internal static class TolerantJson
 
     public static Lsn Lsn(this JsonElement record, string name) => Lsn(record.Field(name));
 
-    public static Timeline Timeline(JsonElement? field) =>
-        Integer(field) is { } value and > 0 and <= uint.MaxValue ? new((uint)value) : Core.Model.Timeline.Unknown;
+    public static Timeline Timeline(JsonElement? field) => Core.Model.Timeline.FromInput(Integer(field));
 
     /// <summary>A structure, or a string that holds one as JSON.</summary>
     public static JsonElement? Structure(this JsonElement record, string name, JsonValueKind wanted) => record.Field(name) switch

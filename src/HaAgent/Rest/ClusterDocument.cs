@@ -9,8 +9,6 @@ namespace HaAgent.Rest;
 /// <summary><c>GET /cluster</c> and <c>GET /history</c>: what the store holds, for people and tools.</summary>
 internal static class ClusterDocument
 {
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
-
     private static readonly string[] AsStored =
         ["pending_restart", "pending_restart_reason", "scheduled_restart", "tags"];
 
@@ -73,7 +71,7 @@ internal static class ClusterDocument
 
     private static JsonObject Describe(Member member, ClusterState cluster, ClusterModes modes)
     {
-        var stored = Parse(member.Raw);
+        var stored = JsonInput.ParseObject(member.Raw, allowDuplicates: true) ?? [];
         var leads = cluster.LeaderName == member.Name && !member.Name.IsNobody;
         var role = Role(member, leads, cluster, modes);
         var published = stored["state"] is JsonValue state && state.GetValueKind() == JsonValueKind.String
@@ -149,19 +147,6 @@ internal static class ClusterDocument
         if (!name.IsNobody)
         {
             document[key] = name.Value;
-        }
-    }
-
-    private static JsonObject Parse(string raw)
-    {
-        try
-        {
-            return JsonNode.Parse(raw, documentOptions: Strict) as JsonObject ?? [];
-        }
-        catch (JsonException)
-        {
-            // A member key that is not JSON is listed with what is known: its name.
-            return [];
         }
     }
 }

@@ -53,7 +53,7 @@ internal sealed class OperatorEndpoints(
             return status.StoreIsSilent();
         }
 
-        if (!cluster.Failover.IsScheduled)
+        if (!cluster.Failover.IsScheduled && !cluster.IsUnreadable(DcsRecord.Failover))
         {
             return HttpReply.Text(404, "no switchover is scheduled");
         }

@@ -30,6 +30,8 @@ internal static class OwnMetrics
         WriteSlots(metrics, status?.Postgres.Sql as SqlReading.Answered);
         WriteRecreatedSlots(metrics, status);
         WriteInvalidSettings(metrics, status);
+        metrics.Gauge("haagent_unreadable_records", "Keys in the DCS that are unreadable; haagentctl list names them.",
+            Number(status?.LastCluster?.Unreadable.Length ?? 0));
         metrics.Gauge("haagent_watchdog_state", "What the host's watchdog device does.", Number(WatchdogState(status?.Guard)),
             "Values: 0=not active, 1=active, 2=required and not usable");
         metrics.Gauge("haagent_commits_delayed", "Value is 1 while commits wait because no synchronous standby is left, and strict mode is on.",

@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Server;
 using HaAgent.Dcs.Records;
 using HaAgent.Guard;
@@ -102,7 +103,8 @@ internal sealed class BlindSpots(
 
     private bool StatusShowsLoss(SimNode node)
     {
-        var status = StatusRecord.Read(cluster.Etcd.Find(SimCluster.Prefix + "status"), legacyOptime: null);
+        var key = cluster.Etcd.Find(SimCluster.Prefix + "status");
+        var status = StatusRecord.Read(key, legacyOptime: null, lastGood: ClusterStatus.Empty, problems: new());
         var flushed = status.Flushed.GetValueOrDefault(node.Name);
         var end = node.Server.Directory.WalEnd;
         var isFormerPrimary = commits.LastSync?.Leader == node.Name;

@@ -67,7 +67,12 @@ internal sealed class StoreInMemory : IDcs
                 return Task.FromResult(WriteOutcome.Unknown);
             }
 
-            var current = record == DcsRecord.Config ? _cluster.Config?.Version ?? DcsVersion.Absent : _cluster.Failover.Version;
+            var current = record switch
+            {
+                DcsRecord.Config => _cluster.Config?.Version ?? DcsVersion.Absent,
+                DcsRecord.Timelines => _cluster.Timelines.Version,
+                _ => _cluster.Failover.Version,
+            };
             if (ChangesUnderneath || (expected is { } version && version != current))
             {
                 return Task.FromResult(WriteOutcome.Refused);

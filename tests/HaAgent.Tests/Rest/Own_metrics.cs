@@ -32,7 +32,7 @@ public class Own_metrics
                 "haagent_lease_renewal_delay_seconds_sum 0.012", "haagent_lease_renewal_delay_seconds_count 1",
                 "haagent_lease_renewal_answer_seconds_sum 0", "haagent_lease_renewal_answer_seconds_count 0",
                 "haagent_dcs_round_trip_seconds_sum 0", "haagent_dcs_round_trip_seconds_count 0",
-                "haagent_guard_state 1", "haagent_invalid_settings 0",
+                "haagent_guard_state 1", "haagent_invalid_settings 0", "haagent_unreadable_records 0",
                 "haagent_watchdog_state 0", "haagent_commits_delayed 0", "haagent_in_trouble 0",
                 "haagent_loop_seconds_sum 0.002", "haagent_loop_seconds_count 1", "haagent_internal_errors_total 0",
                 "haagent_decisions_total{,reason=\"RenewalDue\"} 4", "haagent_decisions_total{,reason=\"Steady\"} 5",

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
@@ -58,7 +57,7 @@ public static class StatusRecordWriter
     public static string WithOptime(string? stored, Lsn optime)
     {
         var record = new JsonObject { ["optime"] = optime.Value };
-        if (ReadObject(stored) is { } old)
+        if (JsonInput.ParseObject(stored, allowDuplicates: true) is { } old)
         {
             foreach (var field in (ReadOnlySpan<string>)["slots", "retain_slots", "haagent"])
             {
@@ -70,17 +69,5 @@ public static class StatusRecordWriter
         }
 
         return JsonText.Compact(record);
-    }
-
-    private static JsonObject? ReadObject(string? stored)
-    {
-        try
-        {
-            return stored is null ? null : JsonNode.Parse(stored) as JsonObject;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
     }
 }

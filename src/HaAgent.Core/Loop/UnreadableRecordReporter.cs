@@ -1,0 +1,39 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>Logs each unreadable DCS record once for each value, and once more when it is repaired.</summary>
+internal sealed partial class UnreadableRecordReporter(ILogger logger)
+{
+    private ImmutableArray<UnreadableRecord> _reported = [];
+
+    /// <param name="cluster">Null while the DCS is unavailable.</param>
+    public void Report(ClusterState? cluster)
+    {
+        if (cluster is null || cluster.Unreadable == _reported)
+        {
+            return;
+        }
+
+        foreach (var record in cluster.Unreadable.Except(_reported))
+        {
+            LogUnreadable(logger, record.Key, record.Problem);
+        }
+
+        foreach (var record in _reported.ExceptBy(cluster.Unreadable.Select(now => now.Key), before => before.Key))
+        {
+            LogRepaired(logger, record.Key);
+        }
+
+        _reported = cluster.Unreadable;
+    }
+
+    [LoggerMessage(EventId = 3300, Level = LogLevel.Warning,
+        Message = "DCS record {Key} is unreadable: {Problem}. Correct or delete it unless its owner rewrites it")]
+    private static partial void LogUnreadable(ILogger logger, string key, string problem);
+
+    [LoggerMessage(EventId = 3301, Level = LogLevel.Information, Message = "DCS record {Key} is no longer unreadable")]
+    private static partial void LogRepaired(ILogger logger, string key);
+}

@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Dcs.Records;
+
+/// <summary>Collects the unreadable records while the keys of a cluster are parsed.</summary>
+internal sealed class RecordProblems
+{
+    private readonly List<UnreadableRecord> _found = [];
+
+    /// <summary>In the order of their keys.</summary>
+    public ImmutableArray<UnreadableRecord> All => [.. _found.OrderBy(record => record.Key, StringComparer.Ordinal)];
+
+    /// <summary>The value as a JSON object. Null if it is unreadable, which is then recorded.</summary>
+    /// <param name="check">Returns what is wrong with the object, or null.</param>
+    public JsonElement? ReadObject(StoredKey key, Func<JsonElement, string?>? check = null) =>
+        Read(key, JsonValueKind.Object, check);
+
+    /// <summary>As <see cref="ReadObject"/>, for a JSON array.</summary>
+    public JsonElement? ReadArray(StoredKey key, Func<JsonElement, string?> check) =>
+        Read(key, JsonValueKind.Array, check);
+
+    public void Add(StoredKey key, string problem) => _found.Add(new(
+        PrintableText.Excerpt(key.Name),
+        problem,
+        key.Value.GetHashCode(StringComparison.Ordinal),
+        DcsKeys.RecordOf(key.Name)));
+
+    private JsonElement? Read(StoredKey key, JsonValueKind kind, Func<JsonElement, string?>? check)
+    {
+        if (JsonInput.TryParse(key.Value, out var root, out var problem, allowDuplicates: true))
+        {
+            problem = root.ValueKind == kind
+                ? check?.Invoke(root)
+                : $"the value is not a JSON {kind.ToString().ToLowerInvariant()}";
+        }
+
+        if (problem is null)
+        {
+            return root;
+        }
+
+        Add(key, problem);
+        return null;
+    }
+}

@@ -1,0 +1,32 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Unicode;
+
+namespace HaAgent.Dcs.Records;
+
+/// <summary>Decodes the names and values of keys, which are arbitrary bytes.</summary>
+internal static class StoredText
+{
+    /// <summary>The text, if the bytes are valid UTF-8.</summary>
+    /// <remarks>
+    /// Otherwise each invalid byte becomes an unpaired surrogate, which no record reader accepts. With the usual
+    /// replacement character, two different keys could get the same name.
+    /// </remarks>
+    public static string Decode(ReadOnlySpan<byte> bytes)
+    {
+        if (Utf8.IsValid(bytes))
+        {
+            return Encoding.UTF8.GetString(bytes);
+        }
+
+        var text = new StringBuilder(bytes.Length);
+        while (!bytes.IsEmpty)
+        {
+            var isValid = Rune.DecodeFromUtf8(bytes, out var rune, out var length) == OperationStatus.Done;
+            _ = isValid ? text.Append(rune.ToString()) : text.Append((char)(0xdc00 + bytes[0]));
+            bytes = bytes[(isValid ? length : 1)..];
+        }
+
+        return text.ToString();
+    }
+}

@@ -1,0 +1,283 @@
+using System.Text.Json;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Upkeep;
+using HaAgent.Dcs.Records;
+using HaAgent.Rest;
+using HaAgent.Tests.Given;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Tests.Records;
+
+/// <summary>
+/// One member of the cluster a (the leader), b and c. It parses the keys as the agent does, runs the decision and
+/// upkeep code on them without any exception handler, and writes back what that code asks for.
+/// </summary>
+internal sealed class NodeWithRecords
+{
+    public const string SystemIdentifier = "7710413840860529352";
+    public const string Position = "83886336";
+
+    private static readonly Lsn Lsn = new(83886336);
+    private static readonly DateTimeOffset Today = new(2026, 11, 21, 3, 0, 0, TimeSpan.Zero);
+
+    private readonly Dictionary<string, StoredKey> _keys = [];
+    private readonly NodeIdentity _identity;
+    private readonly UnreadableRecordReporter _reporter;
+    private readonly SyncWarnings _warnings = new(NullLogger.Instance);
+    private HaSettings _settings;
+    private NodeState _state = new();
+    private Instant _now = new(TimeSpan.TicksPerHour);
+    private long _revision;
+    private PostgresReading? _stopped;
+
+    /// <param name="self">The node a runs as the primary, the others as replicas.</param>
+    /// <param name="isRunning">False: the agent has not seen the healthy cluster.</param>
+    public NodeWithRecords(string self, SyncMode mode = SyncMode.Off, bool failsafe = false, bool isRunning = true)
+    {
+        _identity = new(new(self), "demo", $"postgres://{self}:5432/postgres", $"http://{self}:8008/patroni", null);
+        _settings = HaSettings.Default with
+        {
+            Sync = new(mode, false, 1, null),
+            Failsafe = failsafe,
+            MayBootstrap = true,
+        };
+        _reporter = new(Log);
+        Put("initialize", SystemIdentifier).Put("config", """{"ttl":30}""").Put("leader", "a");
+        Put("status", $$"""{"optime":{{Position}}}""").Put("history", "[]");
+        Put("sync", mode == SyncMode.Off ? "{}" : SyncRecordWriter.Write(new("a"), 0, ["b"]));
+        Put("failsafe", """{"a":"http://a:8008/patroni","b":"http://b:8008/patroni","c":"http://c:8008/patroni"}""");
+        foreach (var name in (string[])["a", "b", "c"])
+        {
+            Put($"members/{name}", HealthyMember(name));
+        }
+
+        if (self == "a")
+        {
+            HoldLease(StoreRequest.Acquiring);
+        }
+
+        if (isRunning)
+        {
+            Decide();
+        }
+    }
+
+    public WrittenLog Log { get; } = new();
+
+    public ClusterState Cluster { get; private set; } = ClusterState.Empty;
+
+    public NodeView View { get; private set; } = null!; // set by the first decision
+
+    /// <summary>What each other replica answers to a poll.</summary>
+    public PeerAnswer Answer { get; set; } =
+        new PeerAnswer.Answered(true, Lsn, new(1), Tags.None, false, "running", "replica");
+
+    /// <summary>False once the leader is lost: its WAL no longer arrives.</summary>
+    private bool IsStreaming { get; set; } = true;
+
+    private NodeName Self => _identity.Name;
+
+    public string ValueOf(string key) => _keys[key].Value;
+
+    public NodeWithRecords Put(string key, string value, long lease = 1)
+    {
+        _keys[key] = new(key, value, ++_revision, _keys.GetValueOrDefault(key)?.CreateRevision ?? _revision, lease);
+        return this;
+    }
+
+    /// <summary>The lease of a expires.</summary>
+    public NodeWithRecords LoseLeader()
+    {
+        _keys.Remove("leader");
+        _keys.Remove("members/a");
+        _now += _settings.Ttl;
+        IsStreaming = false;
+        return this;
+    }
+
+    public NodeWithRecords Pause()
+    {
+        _settings = _settings with { Pause = true };
+        return this;
+    }
+
+    /// <summary>PostgreSQL is down from now on.</summary>
+    public NodeWithRecords Stop(bool losesData)
+    {
+        var directory = Server().Directory is DataDirectory.Initialized data && !losesData
+            ? data with { WalEnd = new(new(1), Lsn) }
+            : (DataDirectory)new DataDirectory.Empty();
+        _stopped = new(directory, new ServerProcess.None(_now), new SqlReading.Unknown("not running"), 170000);
+        return this;
+    }
+
+    /// <summary>Runs turns, and carries out polls, races and writes, until a decision is of another kind.</summary>
+    public Decision Settle()
+    {
+        for (var turn = 0; turn < 16; turn++)
+        {
+            var decision = Decide();
+            if (!TryPerform(decision))
+            {
+                return decision;
+            }
+        }
+
+        throw new InvalidOperationException($"The node does not settle: {Decide()}");
+    }
+
+    /// <summary>Writes the records that the upkeep after the last decision asks for.</summary>
+    public void RunUpkeep()
+    {
+        _warnings.Look(View);
+        _ = SyncView.NamesToBeginWith(View);
+        _ = View.Sql() is { } sql ? LogicalSlotKeeper.Changes(View, sql, Cluster) : [];
+        switch (SyncView.Next(View))
+        {
+            case SyncView.Change.OfSync sync:
+                Write("sync", SyncRecordWriter.Write(Self, sync.Quorum, sync.Standbys));
+                break;
+            case SyncView.Change.NoSync:
+                Write("sync", "{}");
+                break;
+        }
+
+        foreach (var duty in DueUpkeep.Due(View, _identity))
+        {
+            Perform(duty);
+        }
+    }
+
+    /// <summary>Renders the REST documents, and checks that those in JSON can be read.</summary>
+    public string RenderDocuments()
+    {
+        var board = new StatusBoard();
+        var (clock, log) = (TimeProvider.System, NullLogger.Instance);
+        new StatusPublisher(board, _identity, new(log), new(), new(clock, log), clock)
+            .Publish(View, Decider.Decide(View), _now);
+        var facts = new HaAgent.Rest.NodeFacts(board.Latest!, Cluster);
+        JsonDocument.Parse(ClusterDocument.Render(Cluster, "demo", _settings)).Dispose();
+        JsonDocument.Parse(ClusterDocument.RenderHistory(Cluster)).Dispose();
+        JsonDocument.Parse(StatusDocument.Render(facts, 0, 0)).Dispose();
+        var metrics = new MetricsDocument(facts, "demo", Self.Value, new(0, 0, DelayHistogram.Empty, null));
+        return System.Text.Encoding.UTF8.GetString(metrics.At(_now));
+    }
+
+    private static string HealthyMember(string name) =>
+        $$"""{"conn_url":"postgres://{{name}}:5432/postgres","api_url":"http://{{name}}:8008/patroni","""
+        + $$""" "state":"running","role":"{{(name == "a" ? "primary" : "replica")}}","""
+        + $$""" "xlog_location":{{Position}},"timeline":1}""";
+
+    private Decision Decide()
+    {
+        _now += TimeSpan.FromMilliseconds(100);
+        Cluster = ClusterStateParser.Parse(_keys.Values, Cluster);
+        var dcs = new DcsReading.Answered(Cluster, _now);
+        var server = _stopped ?? Server();
+        var view = new NodeView(Self, _now, dcs, server, _settings, _state, null, [], 0) { Utc = Today, IsTick = true };
+        _state = _state.After(new Observed(view)).After(new SlotsRetained(SlotsDuty.Retained(view)));
+        View = view with { State = _state };
+        _reporter.Report(Cluster);
+        var decision = Decider.Decide(View).Decision;
+        var reason = ReasonText.Render(Self, decision.Reason, paused: false);
+        Assert.True(PrintableText.IsPrintable(reason), reason);
+        return decision;
+    }
+
+    private bool TryPerform(Decision decision)
+    {
+        switch (decision)
+        {
+            case Decision.AskPeers ask:
+                foreach (var peer in ask.Peers)
+                {
+                    var answer = peer.Name.Value == "a" ? new PeerAnswer.Unreachable(PeerSilence.TimedOut) : Answer;
+                    _state = _state.After(new PeerAnswered(new(peer.Name, _now, answer)));
+                }
+
+                return true;
+            case Decision.RaceForLease race when !_keys.ContainsKey("leader"):
+                Put("leader", Self.Value);
+                _state = _state.After(new LockSought(race.Origin));
+                HoldLease(StoreRequest.Acquiring);
+                return true;
+            case Decision.ReserveTimeline(var next, _):
+                Write("haagent/timelines", TimelineNumbersWriter.Write(Cluster.Timelines with { Highest = next }));
+                _state = _state.After(new TimelineAnswered(next, WriteOutcome.Written, _settings.LoopWait, _now));
+                return true;
+            case Decision.WriteInitialize write:
+                Write("initialize", write.SystemIdentifier);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private void Perform(Duty duty)
+    {
+        switch (duty)
+        {
+            case Duty.WriteMember member:
+                Write($"members/{Self}", member.Json);
+                _state = _state.After(new MemberRecordWritten(member.Json, true, null, _now - TimeSpan.FromSeconds(1)));
+                break;
+            case Duty.WriteStatus status:
+                Write("status", status.Json);
+                break;
+            case Duty.WriteFailsafe failsafe:
+                Write("failsafe", failsafe.Json);
+                break;
+            case Duty.RepairRecreatedSlots repair:
+                Write("haagent/recreated_slots", repair.Json);
+                break;
+            case Duty.WriteHistory history:
+                var dcs = new StoreInMemory { Cluster = Cluster };
+                new HistoryKeeper(dcs, new ServerThatAnswers(TimeProvider.System))
+                    .WriteAsync(View, history, _now, CancellationToken.None).GetAwaiter().GetResult();
+                dcs.Writes.ForEach(write => Write(DcsKeys.NameOf(write.Record), write.Value));
+                break;
+        }
+    }
+
+    /// <summary>Whatever the node has read, it must not write a record that is unreadable.</summary>
+    private void Write(string key, string value)
+    {
+        Put(key, value);
+        Assert.Empty(ClusterStateParser.Parse([_keys[key]]).Unreadable);
+    }
+
+    private void HoldLease(StoreRequest request) => _state = _state.After(
+        new LeaseAnswered(request, new(LeaseOutcome.Held, _now, _settings.Ttl, ""), _settings.Timing, _now));
+
+    private PostgresReading Server()
+    {
+        var isPrimary = Self.Value == "a";
+        var state = isPrimary ? ControlState.InProduction : ControlState.InArchiveRecovery;
+        var sql = new SqlReading.Answered
+        {
+            AskedAt = _now,
+            InRecovery = !isPrimary,
+            Timeline = new(1),
+            Flushed = isPrimary ? Lsn : default,
+            Received = isPrimary ? default : Lsn,
+            Replayed = isPrimary ? default : Lsn,
+            ReplicationState = !isPrimary && IsStreaming ? "streaming" : null,
+            SynchronousStandbyNames = _settings.Sync.IsOn ? "b" : "",
+            CheckpointerWaits = _settings.Sync.IsOn,
+            WalSenders = isPrimary ? [new(4711, "replicator", "b", "10.0.0.2", "streaming", "sync", 1, Lsn)] : [],
+        };
+        return new(
+            new DataDirectory.Initialized(SystemIdentifier, state, new(new(1), Lsn), !isPrimary, false, false),
+            new ServerProcess.Running(4242, Instant.Zero),
+            sql,
+            170000);
+    }
+}

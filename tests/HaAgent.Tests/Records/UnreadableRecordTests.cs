@@ -1,0 +1,133 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Records;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Tests.Records;
+
+public class UnreadableRecordTests
+{
+    [Theory]
+    [InlineData("members/x", """{"state":"\ud800"}""", "state holds an unpaired surrogate")]
+    [InlineData("members/x", """{"state":"a\u0000"}""", "state holds a NUL character")]
+    [InlineData("members/x", """{"state":"\u001b[2J"}""", "state is not printable text of at most 255 characters")]
+    [InlineData("members/x", """{"tags":{"a":1e999}}""", "tags.a holds a number that is too large")]
+    [InlineData("members/x", """{"timeline":4294967295}""", "timeline is not a number from 0 to 16777215")]
+    [InlineData("members/x", """{"conn_url":"postgres://a%0Ab/"}""", "conn_url is not a postgres:// URL")]
+    [InlineData("members/x\ny", "{}", "the name of the key is not a member name")]
+    [InlineData("failover", """{"leader":"a","scheduled_at":"9999-12-31T23:59:59+00:00"}""", "scheduled_at is not")]
+    [InlineData("failover", """{"leader":"a","scheduled_at":"tonight"}""", "scheduled_at is not a time from 1970")]
+    [InlineData("failover", """{"leader":["a"],"member":"b"}""", "leader is not printable text")]
+    [InlineData("sync", """{"leader":"a","sync_standby":"b,c","quorum":"x"}""", "quorum is not a number from 0 to 2")]
+    [InlineData("status", """{"optime":1,"retain_slots":["../x"]}""", "retain_slots is not a list of slot names")]
+    [InlineData("history", """[[1,"x","reason"]]""", "a line does not begin with a timeline, an LSN")]
+    [InlineData("initialize", "99999999999999999999", "the value is not a PostgreSQL system identifier")]
+    [InlineData("failsafe", "[]", "the value is not a JSON object")]
+    public void NamesTheProblem_AndLeaderCarriesOn(string key, string value, string problem)
+    {
+        var cluster = ClusterStateParser.Parse([(key, value, 1L, 1L, 0L)]);
+
+        Assert.StartsWith(problem, Assert.Single(cluster.Unreadable).Problem);
+        Assert.Equal(ReasonId.Steady, new NodeWithRecords("a").Put(key, value).Settle().Reason.Id);
+    }
+
+    [Fact]
+    public void KeepsKeysApart_WhenTheirNamesAreNotUtf8()
+    {
+        var names = ((byte[])[0xfe, 0xff]).Select(last => StoredText.Decode([.. "members/"u8, last]));
+
+        var cluster = ClusterStateParser.Parse(names.Select(name => (name, "{}", 1L, 1L, 0L)));
+
+        Assert.Empty(cluster.Members);
+        Assert.Equal([@"members/\udcfe", @"members/\udcff"], cluster.Unreadable.Select(record => record.Key));
+    }
+
+    [Fact]
+    public void LogsEachValueOnce()
+    {
+        var node = new NodeWithRecords("b");
+        foreach (var value in (string[])["bad", "bad", "worse", "{}"])
+        {
+            node.Put("members/x", value).Settle();
+        }
+
+        Assert.Equal(2, node.Log.Of(LogLevel.Warning).Length);
+        Assert.Equal(["DCS record members/x is no longer unreadable"], node.Log.Of(LogLevel.Information));
+    }
+
+    [Fact]
+    public void KeepsLastGoodStatusAndHistory()
+    {
+        var node = new NodeWithRecords("b");
+
+        node.Put("status", "bad").Put("history", "bad").Settle();
+
+        Assert.Equal(NodeWithRecords.Position, $"{node.Cluster.Status.Optime.Value}");
+        Assert.Equal(new Timeline(1), node.Cluster.ClusterTimeline);
+    }
+
+    [Theory]
+    [InlineData("bad", 1)]
+    [InlineData("{}", 0)]
+    public void ReplicaRewritesItsOwnRecord_AlthoughNothingInItHasChanged(string value, long lease)
+    {
+        var node = new NodeWithRecords("b");
+        node.RunUpkeep();
+        var good = node.ValueOf("members/b");
+
+        node.Put("members/b", value, lease).Settle();
+        node.RunUpkeep();
+
+        Assert.Equal(good, node.ValueOf("members/b"));
+    }
+
+    [Fact]
+    public void LeaderNamesNoStandby_WhenItReplacesAnUnreadableSync()
+    {
+        var node = new NodeWithRecords("a", SyncMode.On);
+
+        node.Put("sync", "bad").Settle();
+        node.RunUpkeep();
+
+        Assert.Equal("""{"leader":"a","quorum":0,"sync_standby":null}""", node.ValueOf("sync"));
+    }
+
+    [Fact]
+    public void OnlyManualFailoverPromotes_WhenSyncIsUnreadable()
+    {
+        var node = new NodeWithRecords("b", SyncMode.On).LoseLeader().Put("sync", "bad");
+        Assert.Equal(ReasonId.NotSynchronous, node.Settle().Reason.Id);
+
+        var decision = node.Put("failover", """{"member":"b"}""").Settle();
+
+        Assert.IsType<JobSpec.Promote>(Assert.IsType<Decision.StartJob>(decision).Job);
+    }
+
+    [Fact]
+    public void NewAgentStaysOutOfTheElection_WhenFailsafeIsUnreadable()
+    {
+        var node = new NodeWithRecords("b", failsafe: true, isRunning: false).LoseLeader().Put("failsafe", "bad");
+
+        Assert.Equal(ReasonId.NotInFailsafe, node.Settle().Reason.Id);
+    }
+
+    [Fact]
+    public void NewAgentIsElectedAndRewritesInitialize_WhenItIsUnreadable()
+    {
+        var node = new NodeWithRecords("b", isRunning: false).LoseLeader().Put("initialize", "bad");
+
+        Assert.IsType<JobSpec.Promote>(Assert.IsType<Decision.StartJob>(node.Settle()).Job);
+        Assert.Equal(NodeWithRecords.SystemIdentifier, node.ValueOf("initialize"));
+    }
+
+    [Fact]
+    public void LockCountsAsHeld_WhenLeaderKeyIsUnreadable()
+    {
+        var node = new NodeWithRecords("b").LoseLeader().Put("leader", "a\n");
+
+        Assert.Equal(ReasonId.FollowingNobody, node.Settle().Reason.Id);
+        Assert.False(node.Cluster.IsUnlocked);
+    }
+}
