@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Node;
+using HaAgent.Core.Settings;
 using HaAgent.Dcs.Records;
 using HaAgent.Rest.Http;
 
@@ -28,7 +29,8 @@ internal sealed class FailsafeEndpoint(Mailbox mailbox, StatusAnswers answers, I
 
         using (body)
         {
-            if (!body.RootElement.TryGetProperty("name", out var name) || name.ValueKind != JsonValueKind.String || name.GetString() is not { Length: > 0 } asks)
+            if (!body.RootElement.TryGetProperty("name", out var name) || name.ValueKind != JsonValueKind.String
+                || name.GetString() is not { Length: > 0 } asks || !PrintableText.IsName(asks))
             {
                 return HttpReply.ErrorPage(400);
             }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
@@ -8,6 +9,9 @@ internal enum TimestampReading
 {
     Unparsable,
     WithoutZone,
+
+    /// <summary>Outside of <see cref="ScheduleRange"/>.</summary>
+    OutOfRange,
     Understood,
 }
 
@@ -22,7 +26,7 @@ internal static partial class LenientTimestamp
         var iso = Iso().Match(text.Trim());
         if (!iso.Success)
         {
-            return TryParseRfc2822(text, out at) ? TimestampReading.Understood : TimestampReading.Unparsable;
+            return TryParseRfc2822(text, out at) ? Bounded(at) : TimestampReading.Unparsable;
         }
 
         if (!DateTime.TryParse(
@@ -44,9 +48,18 @@ internal static partial class LenientTimestamp
             return TimestampReading.Unparsable;
         }
 
+        // In the first and the last year, the offset can move the time out of the range of the type.
+        if (local.Year is 1 or 9999)
+        {
+            return TimestampReading.OutOfRange;
+        }
+
         at = new(DateTime.SpecifyKind(local, DateTimeKind.Unspecified), offset);
-        return TimestampReading.Understood;
+        return Bounded(at);
     }
+
+    private static TimestampReading Bounded(DateTimeOffset at) =>
+        ScheduleRange.Contains(at) ? TimestampReading.Understood : TimestampReading.OutOfRange;
 
     private static string Time(Match iso)
     {
@@ -78,7 +91,8 @@ internal static partial class LenientTimestamp
 
     [GeneratedRegex(
         @"^(?<date>\d{4}-\d{2}-\d{2})[T ](?<hour>\d{2}):(?<minute>\d{2})(:(?<second>\d{2})([.,](?<fraction>\d{1,7})\d*)?)?"
-        + @"\s*(?<zone>Z|z|UTC|GMT|[+-]\d{2}(:?\d{2})?)?$", RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture)]
+        + @"\s*(?<zone>Z|z|UTC|GMT|[+-][0-9]{2}(:?[0-9]{2})?)?$",
+        RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture)]
     private static partial Regex Iso();
 
     [GeneratedRegex(@"([+-]\d{2})(\d{2})$", RegexOptions.CultureInvariant)]

@@ -8,22 +8,20 @@ namespace HaAgent.Rest;
 /// <summary>Reads the status document of another member as its answer in an election.</summary>
 internal static class PeerAnswerReader
 {
-    private static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
-
+    /// <remarks>
+    /// A body that is no status document counts like a timeout. <see cref="PeerSilence.NoPosition"/> would be taken as
+    /// evidence that the member's PostgreSQL is down.
+    /// </remarks>
     public static PeerAnswer Read(ReadOnlyMemory<byte> body)
     {
-        try
+        if (!JsonInput.TryParse(body.Span, out var root, out _) || root.ValueKind != JsonValueKind.Object)
         {
-            using var document = JsonDocument.Parse(body, Strict);
-            return document.RootElement.ValueKind == JsonValueKind.Object
-                && Position(document.RootElement) is { } position
-                ? Answer(document.RootElement, position)
-                : new PeerAnswer.Unreachable(PeerSilence.NoPosition);
+            return new PeerAnswer.Unreachable(PeerSilence.TimedOut);
         }
-        catch (JsonException)
-        {
-            return new PeerAnswer.Unreachable(PeerSilence.NoPosition);
-        }
+
+        return Position(root) is { } position
+            ? Answer(root, position)
+            : new PeerAnswer.Unreachable(PeerSilence.NoPosition);
     }
 
     private static PeerAnswer.Answered Answer(JsonElement root, JsonElement position)
@@ -35,7 +33,7 @@ internal static class PeerAnswerReader
             inRecovery
                 ? Lsn.Max(Location(position, "received_location"), Location(position, "replayed_location"))
                 : Location(position, "location"),
-            new(root.TryGetProperty("timeline", out var timeline) && timeline.TryAsUInt32() is { } number ? number : 0),
+            Timeline.FromInput(root.TryGetProperty("timeline", out var timeline) ? timeline.TryAsUInt32() : null),
             root.TryGetProperty("tags", out var tags) ? TagsReader.ReadPublished(tags) : Tags.None,
             WatchdogFailed: root.TryGetProperty("watchdog_failed", out var failed) && IsTruthy(failed),
             Text(root, "state"),
@@ -57,7 +55,7 @@ internal static class PeerAnswerReader
         }
 
         return own.TryGetProperty(StatusDocument.ClusterTimeline, out var field) && field.TryAsUInt32() is { } number
-            ? new Timeline(number)
+            ? Timeline.FromInput(number)
             : null;
     }
 
@@ -69,13 +67,13 @@ internal static class PeerAnswerReader
     private static Lsn Location(JsonElement position, string name) =>
         position.TryGetProperty(name, out var value)
         && value.ValueKind == JsonValueKind.Number
-        && value.TryGetUInt64(out var lsn)
-            ? new(lsn)
+        && value.TryGetInt64(out var lsn)
+            ? new((ulong)Math.Max(lsn, 0))
             : Lsn.Unknown;
 
     private static string Text(JsonElement root, string name) =>
         root.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
-            ? value.GetString() ?? ""
+            ? PrintableText.Excerpt(value.GetString() ?? "")
             : "";
 
     private static uint? TryAsUInt32(this JsonElement value) =>

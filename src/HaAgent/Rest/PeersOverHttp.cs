@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using System.Globalization;
-using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using HaAgent.Configuration.Options;
@@ -151,23 +149,13 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         {
             using var response = await _client.SendAsync(HttpMethod.Post, new Uri(url, "/failsafe"), either, question).ConfigureAwait(false);
             var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(either).ConfigureAwait(false)); // whatever character set a proxy claims
-            return response.StatusCode == HttpStatusCode.OK && text == "Accepted"
-                ? new(peer.Name, PromisedFor(response), "") { Position = Position(response) }
-                : new(peer.Name, PromisedFor: null, $"{(int)response.StatusCode} {(text.StartsWith('<') ? response.ReasonPhrase : text)}");
+            return ConsentAnswerReader.Read(peer.Name, response, text);
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
         {
             return new(peer.Name, PromisedFor: null, e is OperationCanceledException ? "no answer in time" : e.Message);
         }
     }
-
-    private static TimeSpan PromisedFor(HttpResponseMessage response) =>
-        response.Headers.TryGetValues("ttl", out var values) && double.TryParse(values.First(), CultureInfo.InvariantCulture, out var seconds)
-            ? TimeSpan.FromSeconds(Math.Clamp(seconds, 0, int.MaxValue))
-            : ConsentReading.ShortestOfPeers;
-
-    private static Lsn Position(HttpResponseMessage response) =>
-        response.Headers.TryGetValues("lsn", out var values) && ulong.TryParse(values.First(), CultureInfo.InvariantCulture, out var position) ? new(position) : Lsn.Unknown;
 
     private async Task<PeerReading> AskOneAsync(PeerAddress peer, CancellationToken either)
     {

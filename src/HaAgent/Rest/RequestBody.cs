@@ -1,4 +1,5 @@
 using System.Text.Json;
+using HaAgent.Core.Settings;
 using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
@@ -6,9 +7,6 @@ namespace HaAgent.Rest;
 /// <summary>The JSON object that a request carries (rest-api 1.1).</summary>
 internal static class RequestBody
 {
-    /// <summary>What this API takes for JSON, in bodies and in the store.</summary>
-    public static readonly JsonDocumentOptions Strict = new() { AllowDuplicateProperties = false };
-
     /// <summary>An object that holds something.</summary>
     /// <returns>The document, which the caller disposes of; or the refusal.</returns>
     public static async ValueTask<(JsonDocument? Body, HttpReply? Refusal)> ReadAsync(RestRequest request)
@@ -40,21 +38,13 @@ internal static class RequestBody
             return (null, HttpReply.ErrorPage(length > RestRequest.MaxBody ? 413 : 400));
         }
 
-        try
+        if (!JsonInput.TryParse(bytes, out var root, out var problem))
         {
-            var document = JsonDocument.Parse(bytes, Strict);
-            if (document.RootElement.ValueKind == JsonValueKind.Object)
-            {
-                return (document, null);
-            }
-
-            document.Dispose();
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            // Not JSON, or not UTF-8: the same mistake as JSON that is no object.
+            return (null, ErrorPages.BadBody(problem));
         }
 
-        return (null, HttpReply.ErrorPage(400));
+        return root.ValueKind == JsonValueKind.Object
+            ? (JsonDocument.Parse(bytes), null)
+            : (null, ErrorPages.BadBody("the text is not a JSON object"));
     }
 }

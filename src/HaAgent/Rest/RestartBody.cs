@@ -16,6 +16,8 @@ internal static class RestartBody
     /// <param name="Text">The sentence of the refusal, as tools know it.</param>
     public sealed record Judgement(OperatorRequest? Request, int Code, string Text);
 
+    private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
+
     private static readonly (string Text, PostgresRole Role)[] Roles =
         [("primary", PostgresRole.Primary), ("standby_leader", PostgresRole.StandbyLeader), ("replica", PostgresRole.Replica)];
 
@@ -37,7 +39,9 @@ internal static class RestartBody
         {
             var value = JsonNode.Parse(field.Value.GetRawText());
             var text = ValueParsers.Text(value) ?? "";
-            published[field.Name] = value;
+
+            // The body becomes part of the member record, which must stay small and readable.
+            published[field.Name] = value is null or JsonValue && PrintableText.IsName(text) ? value : true;
             switch (field.Name)
             {
                 case "schedule":
@@ -47,6 +51,8 @@ internal static class RestartBody
                             return new(null, 400, "Timezone information is mandatory for the scheduled restart");
                         case TimestampReading.Unparsable:
                             return new(null, 422, SwitchoverBody.Unparsable);
+                        case TimestampReading.OutOfRange:
+                            return new(null, 400, SwitchoverBody.OutOfRange);
                         case TimestampReading.Understood when schedule < now:
                             return new(null, 422, "Cannot schedule restart in the past");
                     }
@@ -72,9 +78,14 @@ internal static class RestartBody
                     filter = filter with { OlderThan = version };
                     break;
                 case "timeout":
-                    if (ValueParsers.Integer(text, "s") is not ({ } seconds and > 0 and <= int.MaxValue))
+                    if (ValueParsers.Integer(text, "s") is not ({ } seconds and > 0))
                     {
                         return new(null, 400, "Timeout should be a positive number of seconds");
+                    }
+
+                    if (seconds > MaxTimeoutSeconds)
+                    {
+                        return new(null, 400, $"Timeout should be at most {MaxTimeoutSeconds} seconds (7 days)");
                     }
 
                     timeout = TimeSpan.FromSeconds(seconds);

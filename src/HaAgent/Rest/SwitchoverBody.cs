@@ -1,6 +1,7 @@
 using System.Text.Json;
 using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Node;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
@@ -18,9 +19,19 @@ internal static class SwitchoverBody
 
     public const string Unparsable = "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601";
 
+    public const string OutOfRange = $"The scheduled timestamp is out of range: give {ScheduleRange.Description}";
+
+    private static readonly string[] TextFields = ["leader", "candidate", "member", "scheduled_at"];
+
     /// <param name="isFailover">Sent to <c>/failover</c>.</param>
     public static Judgement Parse(bool isFailover, JsonElement body, bool isPaused, DateTimeOffset now)
     {
+        if (Array.Find(TextFields, name => !IsShortText(body, name)) is { } field)
+        {
+            const int Longest = PrintableText.MaxNameLength;
+            return new(null, 400, $"{field} must be printable text of at most {Longest} characters");
+        }
+
         var leader = Text(body, "leader");
         var candidate = Text(body, "candidate");
         if (candidate.Length == 0)
@@ -99,10 +110,20 @@ internal static class SwitchoverBody
         return LenientTimestamp.TryParse(scheduledAt, out var at) switch
         {
             TimestampReading.WithoutZone => (400, "Timezone information is mandatory for the scheduled switchover"),
+            TimestampReading.OutOfRange => (400, OutOfRange),
             TimestampReading.Understood => at < now ? (422, "Cannot schedule switchover in the past") : null,
             _ => (422, Unparsable),
         };
     }
+
+    /// <summary>A structure that passed for "not given" would make a scheduled switchover an immediate one.</summary>
+    private static bool IsShortText(JsonElement body, string name) =>
+        !body.TryGetProperty(name, out var value) || value.ValueKind switch
+        {
+            JsonValueKind.Object => value.GetPropertyCount() == 0,
+            JsonValueKind.Array => value.GetArrayLength() == 0,
+            _ => PrintableText.IsName(Text(body, name)),
+        };
 
     /// <summary>Empty for what Patroni takes for "not given": missing, null, false, zero and empty values.</summary>
     private static string Text(JsonElement body, string name) =>

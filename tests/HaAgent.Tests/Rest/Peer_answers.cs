@@ -194,7 +194,7 @@ public class Peer_answers
         Assert.False(old.InRecovery);
         Assert.Equal(
             new PeerAnswer.Unreachable(PeerSilence.NoPosition), PeerAnswerReader.Read("{\"state\": \"running\", \"role\": \"replica\"}"u8.ToArray()));
-        Assert.Equal(new PeerAnswer.Unreachable(PeerSilence.NoPosition), PeerAnswerReader.Read("<html>"u8.ToArray()));
+        Assert.Equal(new PeerAnswer.Unreachable(PeerSilence.TimedOut), PeerAnswerReader.Read("<html>"u8.ToArray()));
     }
 
     private static CtlOptions With(string user, string password) => new() { Authentication = new(user, password) };

@@ -25,7 +25,7 @@ public class Restarts
     [InlineData(false, "{\"postgres_version\":\"9.6\"}", 400, "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: 9.6")]
     [InlineData(false, "{\"timeout\":0}", 400, "Timeout should be a positive number of seconds")]
     [InlineData(false, "{\"timeout\":\"1 week\"}", 400, "Timeout should be a positive number of seconds")]
-    [InlineData(false, "{\"timeout\":99999999999}", 400, "Timeout should be a positive number of seconds")]
+    [InlineData(false, "{\"timeout\":99999999999}", 400, "Timeout should be at most 604800 seconds (7 days)")]
     [InlineData(false, "{\"force\":true}", 400, "Unknown filter for the scheduled restart: force")]
     [InlineData(false, "{\"timeout\":-1,\"role\":\"x\"}", 400, "Timeout should be a positive number of seconds")] // the first bad one decides
     public void Are_refused_by_what_the_body_says(bool paused, string body, int code, string text)

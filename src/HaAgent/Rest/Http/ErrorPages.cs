@@ -7,6 +7,9 @@ internal static class ErrorPages
 {
     public static HttpReply For(int code) => Page(code, Reason(code), Explanation(code));
 
+    /// <summary>400 for a body that cannot be read.</summary>
+    public static HttpReply BadBody(string problem) => Page(400, $"Invalid request body: {problem}", Explanation(400));
+
     public static HttpReply Unsupported(string method) =>
         Page(501, $"Unsupported method ('{method}')", Explanation(501));
 
