@@ -1,3 +1,4 @@
+using HaAgent.Core.Settings;
 using Serilog.Core;
 using Serilog.Events;
 using Serilog.Parsing;
@@ -22,7 +23,9 @@ internal static class LogRecord
         DateTimeOffset at, LogLevel level, string category, EventId id, TState state, Exception? exception,
         Func<TState, Exception?, string> formatter, bool withFields)
     {
-        var message = formatter(state, exception);
+        // Messages quote text from outside. Indented, a line of such text cannot pass for a record of its own.
+        var message = PrintableText.Escape(formatter(state, exception), keep: "\n\t")
+            .Replace("\n", "\n    ", StringComparison.Ordinal);
         List<LogEventProperty> properties =
         [
             new(Constants.SourceContextPropertyName, new ScalarValue(category)),
