@@ -36,7 +36,9 @@ public static class Yaml11Writer
         Write(node, emitter, isFlow, sortKeys);
         emitter.Emit(new DocumentEnd(isImplicit: true));
         emitter.Emit(new StreamEnd());
-        return text.ToString();
+
+        // The emitter keeps some characters that disturb a terminal. They are in double quotes, which allow escapes.
+        return Escaped(text.ToString());
     }
 
     private static void Write(JsonNode? node, Emitter emitter, bool isFlow, bool sortKeys)
@@ -68,12 +70,14 @@ public static class Yaml11Writer
         }
     }
 
+    private static string Escaped(string text) => PrintableText.Escape(text, keep: "\n\t");
+
     private static Scalar Text(string text) =>
         new(AnchorName.Empty, TagName.Empty, text, StyleOf(text), isPlainImplicit: true, isQuotedImplicit: true);
 
     /// <summary>Plain where that reads back as text; where it does not fit the place, the emitter takes quotes.</summary>
     private static ScalarStyle StyleOf(string text) =>
-        !text.EnumerateRunes().All(Yaml11.IsPrintable) ? ScalarStyle.DoubleQuoted
+        !text.EnumerateRunes().All(Yaml11.IsPrintable) || Escaped(text) != text ? ScalarStyle.DoubleQuoted
         : YamlScalars.KindOf(text) == YamlScalarKind.Text ? ScalarStyle.Plain
         : ScalarStyle.SingleQuoted;
 

@@ -48,7 +48,9 @@ internal sealed class DemoteClusterCommand : CtlCommand
 
         if (args.Text(Port) is { } port)
         {
-            standby["port"] = long.Parse(port, CultureInfo.InvariantCulture);
+            standby["port"] = ushort.TryParse(port, CultureInfo.InvariantCulture, out var number) && number > 0
+                ? (int)number
+                : throw new CtlException($"--port is {port}: give a number from 1 to 65535");
         }
 
         if (args.Text(RestoreCommand) is { } command)

@@ -73,6 +73,14 @@ internal sealed class FlushCommand : CtlCommand
     private static async Task SwitchoverAsync(
         CtlContext ctl, IClusterStore store, ClusterState cluster, string name, CancellationToken stop)
     {
+        if (cluster.IsUnreadable(DcsRecord.Failover))
+        {
+            // A Patroni member would answer that no switchover is scheduled.
+            await ClearAsync(store, cluster.Failover.Version, stop).ConfigureAwait(false);
+            ctl.Terminal.Line("Success: unreadable switchover request deleted");
+            return;
+        }
+
         if (cluster.Failover is not { IsPresent: true, IsScheduled: true } request)
         {
             ctl.Terminal.Line("No pending scheduled switchover");
@@ -90,7 +98,12 @@ internal sealed class FlushCommand : CtlCommand
         }
 
         ctl.Terminal.Line($"{ctl.Timestamp(5)} Could not find any accessible member of cluster {name}");
-        if (await store.ClearFailoverAsync(request.Version, stop).ConfigureAwait(false) != WriteOutcome.Written)
+        await ClearAsync(store, request.Version, stop).ConfigureAwait(false);
+    }
+
+    private static async Task ClearAsync(IClusterStore store, DcsVersion version, CancellationToken stop)
+    {
+        if (await store.ClearFailoverAsync(version, stop).ConfigureAwait(false) != WriteOutcome.Written)
         {
             throw new CtlException("The store did not confirm that the switchover is taken back: see the list command, then try again.");
         }

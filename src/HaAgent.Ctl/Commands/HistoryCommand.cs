@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Output;
 
@@ -31,11 +32,21 @@ internal sealed class HistoryCommand : CtlCommand
     {
         await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
         var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        if (cluster.IsUnreadable(DcsRecord.History))
+        {
+            ctl.Log.Warning("The history in the DCS is unreadable; the leader rewrites it");
+        }
+
         var lines = cluster.History ?? [];
         var listing = new Listing(Columns, [.. lines.Select(Row)]);
         ctl.Terminal.Out.Write(listing.Render(OutputFormats.Parse(args.Text(CommonOptions.Format))));
     }
 
     private static JsonNode?[] Row(HistoryLine line) =>
-        [line.ParentTimeline.Value, line.SwitchPoint.Value, line.Reason, line.Timestamp ?? "", line.NewLeader ?? ""];
+    [
+        line.ParentTimeline.Value, line.SwitchPoint.Value,
+        Text(line.Reason), Text(line.Timestamp), Text(line.NewLeader),
+    ];
+
+    private static string Text(string? stored) => PrintableText.Escape(stored ?? "");
 }

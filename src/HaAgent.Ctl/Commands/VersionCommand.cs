@@ -45,7 +45,8 @@ internal sealed class VersionCommand : CtlCommand
         {
             if (member.ApiUrl is not null && (wanted.Length == 0 || wanted.Contains(member.Name.Value)))
             {
-                ctl.Terminal.Line($"{member.Name}: {await OfMemberAsync(ctl, member, stop).ConfigureAwait(false)}");
+                var version = await OfMemberAsync(ctl, member, stop).ConfigureAwait(false);
+                ctl.Terminal.Line($"{member.Name}: {PrintableText.Escape(version)}");
             }
         }
     }

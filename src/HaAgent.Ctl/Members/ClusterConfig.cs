@@ -53,7 +53,7 @@ internal sealed class ClusterConfig
     private static IEnumerable<string> ReportedBy(Member member)
     {
         var reported = (StoredJson.Object(member.Raw)["haagent"] as JsonObject)?["invalid_settings"] as JsonArray;
-        return ValueParsers.List(reported).Where(line => !line.Any(char.IsControl));
+        return ValueParsers.List(reported).Where(line => PrintableText.IsPrintable(line));
     }
 
     private bool IsInvalid(string name) => _checked.Invalid.Any(setting => setting.Path[0] == name);

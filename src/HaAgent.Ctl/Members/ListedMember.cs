@@ -66,7 +66,7 @@ internal sealed record ListedMember
             ScheduledRestart = published["scheduled_restart"] as JsonObject ?? [],
             Tags = published["tags"] as JsonObject ?? [],
             CopiedBytes = ValueParsers.Integer(own?["copied_bytes"]),
-            Trouble = ValueParsers.Text(own?["trouble"]) ?? "",
+            Trouble = PrintableText.Escape(ValueParsers.Text(own?["trouble"]) ?? ""),
             ReplicateFrom = member.Tags.ReplicateFrom,
         };
     }

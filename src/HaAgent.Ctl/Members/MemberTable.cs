@@ -106,6 +106,12 @@ internal sealed class MemberTable
             yield return (new("Recreated slots"), _ => names);
         }
 
+        if (!_format.IsTable() && !_cluster.Unreadable.IsEmpty)
+        {
+            var keys = string.Join(", ", _cluster.Unreadable.Select(record => record.Key));
+            yield return (new("Unreadable records"), _ => keys);
+        }
+
         // In a table it would make every row too long.
         if (!_format.IsTable() && _members.Any(member => member.Trouble.Length > 0))
         {
@@ -146,14 +152,15 @@ internal sealed class MemberTable
     {
         var values = parameter.Value as JsonObject;
         var reason = $"{parameter.Key}: {ValueParsers.Text(values?["old_value"])}->{ValueParsers.Text(values?["new_value"])}";
-        return _format.IsTable() && reason.Length > LongestReason ? $"{parameter.Key}: [hidden - too long]" : reason;
+        var isHidden = _format.IsTable() && reason.Length > LongestReason;
+        return PrintableText.Escape(isHidden ? $"{parameter.Key}: [hidden - too long]" : reason);
     }
 
     private static JsonNode ScheduledRestart(ListedMember member)
     {
-        var schedule = ValueParsers.Text(member.ScheduledRestart["schedule"]) ?? "";
+        var schedule = PrintableText.Escape(ValueParsers.Text(member.ScheduledRestart["schedule"]) ?? "");
         return ValueParsers.Text(member.ScheduledRestart["postgres_version"]) is { } version
-            ? $"{schedule} if version < {version}"
+            ? $"{schedule} if version < {PrintableText.Escape(version)}"
             : schedule;
     }
 
@@ -161,7 +168,7 @@ internal sealed class MemberTable
     {
         OutputFormat.Json or OutputFormat.Yaml => member.Tags.DeepClone(),
         OutputFormat.Pretty => Yaml11Writer.Block(member.Tags).TrimEnd('\n'),
-        _ => Yaml11Writer.Flow(member.Tags),
+        _ => PrintableText.Escape(Yaml11Writer.Flow(member.Tags)),
     };
 
     private static IEnumerable<string> Remarks(ListedMember member)
@@ -177,6 +184,8 @@ internal sealed class MemberTable
         }
     }
 
+    private static string Describe(UnreadableRecord record) => $"Unreadable DCS record {record.Key}: {record.Problem}";
+
     private string RecreatedSlotRemark(RecreatedSlot slot) =>
         $" Logical slot {slot.Name} had to be recreated on {slot.Member} at {slot.At}:"
         + " its consumer may have missed changes."
@@ -187,6 +196,7 @@ internal sealed class MemberTable
         var footer = (_config.IsPaused ? " Maintenance mode: on\n" : "")
             + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
             + string.Concat(_cluster.RecreatedSlots.Slots.Select(RecreatedSlotRemark))
+            + string.Concat(_cluster.Unreadable.Select(record => $" {Describe(record)}\n"))
             + string.Concat(_members.SelectMany(Remarks));
         if (_cluster.Failover is not { IsPresent: true, ScheduledAt: { } at } request)
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Prompts;
 
@@ -10,7 +11,7 @@ internal static class ScheduleText
         clock.GetLocalNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm", CultureInfo.InvariantCulture);
 
     /// <summary>Null for <c>now</c> or nothing. A time without a zone is local; one without a date is today's.</summary>
-    /// <exception cref="CtlException">It cannot be read.</exception>
+    /// <exception cref="CtlException">It cannot be read, or is outside of <see cref="ScheduleRange"/>.</exception>
     public static DateTimeOffset? Parse(string? text, TimeProvider clock)
     {
         if (string.IsNullOrEmpty(text) || text == "now")
@@ -27,12 +28,17 @@ internal static class ScheduleText
                 $"Unable to parse scheduled timestamp ({text}). It should be in an unambiguous format (e.g. ISO 8601)");
         }
 
+        var at = Bounded(withZone, text);
         if (read.Kind != DateTimeKind.Unspecified)
         {
-            return withZone;
+            return at;
         }
 
         var local = read.Date == DateTime.MinValue ? clock.GetLocalNow().Date + read.TimeOfDay : read;
-        return new(local, clock.LocalTimeZone.GetUtcOffset(local));
+        return Bounded(new(local, clock.LocalTimeZone.GetUtcOffset(local)), text);
     }
+
+    private static DateTimeOffset Bounded(DateTimeOffset at, string text) => ScheduleRange.Contains(at)
+        ? at
+        : throw new CtlException($"The scheduled timestamp ({text}) is out of range: give {ScheduleRange.Description}");
 }

@@ -33,7 +33,11 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         })
         .Build();
 
-    private readonly HttpClient _http = new(Handler(settings)) { Timeout = Timeout.InfiniteTimeSpan };
+    private readonly HttpClient _http = new(Handler(settings))
+    {
+        Timeout = Timeout.InfiniteTimeSpan,
+        MaxResponseContentBufferSize = 4 << 20,
+    };
 
     /// <param name="endpoint">Takes the place of the path in the member's <c>api_url</c>, e.g. <c>config</c>.</param>
     /// <param name="patience">How long the member may work on it.</param>
@@ -55,7 +59,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         }
         catch (Exception failure) when (failure is SocketException or HttpRequestException)
         {
-            return new ApiAnswer.Unreachable(Reason(failure));
+            return new ApiAnswer.Unreachable(PrintableText.Escape(Reason(failure)));
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested && !stop.IsCancellationRequested)
         {
@@ -74,7 +78,11 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     {
         using var request = Request(method, url, body);
         using var response = await _http.SendAsync(request, stop).ConfigureAwait(false);
-        return new ApiAnswer.Answered((int)response.StatusCode, await response.Content.ReadAsStringAsync(stop).ConfigureAwait(false));
+
+        // As bytes, because the client throws for an unknown charset. Commands print the text.
+        var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(stop).ConfigureAwait(false));
+        var printable = PrintableText.Escape(text.Replace("\r\n", "\n", StringComparison.Ordinal), keep: "\n\t");
+        return new ApiAnswer.Answered((int)response.StatusCode, printable);
     }
 
     private HttpRequestMessage Request(HttpMethod method, Uri url, JsonObject? body)

@@ -1,6 +1,6 @@
 using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Sql;
 
@@ -25,16 +25,7 @@ internal static class SqlValue
         }
     }
 
-    /// <summary>Numbers keep the text they were written with.</summary>
-    private static JsonNode? Json(string text)
-    {
-        try
-        {
-            return JsonNode.Parse(text);
-        }
-        catch (JsonException)
-        {
-            return null; // one that .NET does not take, such as a nesting of hundreds
-        }
-    }
+    /// <summary>Numbers keep the text they were written with. Null if it could not be printed as JSON.</summary>
+    private static JsonNode? Json(string text) =>
+        JsonInput.TryParse(text, out var root, out _) ? JsonInput.ToNode(root) : null;
 }
