@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Rejoin;
 using Microsoft.Extensions.Logging;
@@ -69,7 +70,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     private static bool IsDiskError(Exception e) => e is IOException or UnauthorizedAccessException or TimeoutException;
 
     private static bool IsFormatError(Exception e) =>
-        e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException;
+        e is KeyNotFoundException or InvalidOperationException or FormatException;
 
     private bool Write(NodeRecord record)
     {
@@ -94,24 +95,31 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 
     private static NodeRecord Parse(string json)
     {
-        using var document = JsonDocument.Parse(json);
-        var root = document.RootElement;
+        if (!JsonInput.TryParse(json, out var root, out var problem))
+        {
+            throw new FormatException(problem);
+        }
+
         return new()
         {
             SystemIdentifier = Text(root.GetProperty("system_identifier")),
             CopyId = Text(root.GetProperty("copy_id")),
-            Reached = new(new(root.GetProperty("timeline").GetUInt32()), new(root.GetProperty("lsn").GetUInt64())),
+            Reached = new(TimelineId(root.GetProperty("timeline")), new(root.GetProperty("lsn").GetUInt64())),
             IsUnverified = root.GetProperty("unverified").GetBoolean(),
             HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
-            ClusterTimeline = new(root.GetProperty("cluster_timeline").GetUInt32()),
+            ClusterTimeline = TimelineId(root.GetProperty("cluster_timeline")),
             Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), root.GetProperty("dcs_revision").GetInt64()),
             Sync = new(
                 new(Text(root.GetProperty("sync_leader"))),
-                root.GetProperty("sync_quorum").GetInt32(),
+                root.GetProperty("sync_quorum").GetUInt16(),
                 [.. root.GetProperty("sync_standbys").EnumerateArray().Select(Text)],
                 DcsVersion.Absent),
         };
     }
+
+    private static Timeline TimelineId(JsonElement value) => value.GetUInt32() is <= Timeline.Limit and var id
+        ? new(id)
+        : throw new FormatException("A timeline is out of range.");
 
     private static string Text(JsonElement value) =>
         value.GetString() ?? throw new FormatException("A string is null.");

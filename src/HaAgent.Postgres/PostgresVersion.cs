@@ -58,6 +58,11 @@ public readonly record struct PostgresVersion(int Number)
             return false;
         }
 
+        if (first > 9999 || second > 9999)
+        {
+            return false;
+        }
+
         version = new((first * 10000) + second);
         return true;
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 using HaAgent.Postgres.Rejoin;
 
 namespace HaAgent.Postgres;
@@ -14,6 +15,9 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
 {
     /// <summary>Counted when the file cannot be read. It is longer than any usual <c>ttl</c>.</summary>
     private static readonly TimeSpan Unreadable = TimeSpan.FromMinutes(1);
+
+    /// <summary>Longer than any valid <c>ttl</c>, and short enough for a timer.</summary>
+    private static readonly TimeSpan Longest = TimeSpan.FromDays(7);
 
     private readonly NeighbourFile _file = new(options, "promise");
     private readonly Lock _gate = new();
@@ -31,7 +35,10 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
 
             var parts = line.Trim().Split(' ', 4);
             var (until, length) = (new Instant(Number(parts[1])), TimeSpan.FromTicks(Number(parts[2])));
-            return new(new(parts[3]), now, parts[0] == BootId() ? until : now + length);
+            var end = parts[0] == BootId() ? until : now + length;
+            return end <= now + Longest && PrintableText.IsName(parts[3])
+                ? new(new(parts[3]), now, end)
+                : new(NodeName.Nobody, now, now + Unreadable);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or OverflowException or IndexOutOfRangeException)
         {

@@ -56,5 +56,13 @@ public class A_promise_not_to_lead
         Assert.True(File(a).Read()!.Until > Now + Ttl);
     }
 
+    [Fact]
+    public async Task CountsAsUnreadable_WhenItEndsBeyondAnyTimer()
+    {
+        await using var a = await TestServer.OpenAsync();
+        await File(a).SaveAsync(New(TimeSpan.FromDays(10_000)), TestServer.Stop);
+        Assert.InRange(File(a).Read()!.Until - Now, Ttl, TimeSpan.FromMinutes(1));
+    }
+
     private static PromiseFile File(TestServer server) => new(server.Options, TestServer.Clock);
 }

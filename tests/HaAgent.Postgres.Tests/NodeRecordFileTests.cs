@@ -49,6 +49,7 @@ public sealed class NodeRecordFileTests
     [InlineData("{}")]
     [InlineData("""{"system_identifier":null}""")]
     [InlineData("""{"system_identifier":"1","copy_id":"","timeline":-1}""")]
+    [InlineData("""{"system_identifier":"\ud800"}""")]
     public async Task LogsAndIgnoresCorruptFile(string content)
     {
         await using var a = await TestServer.OpenAsync();

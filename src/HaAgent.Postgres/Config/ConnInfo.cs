@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
 
@@ -136,13 +137,20 @@ internal sealed record UpstreamAddress(string Host, int Port, string? Database)
         var authority = slash < 0 ? rest : rest[..slash];
         var database = slash < 0 ? "" : Uri.UnescapeDataString(rest[(slash + 1)..]);
         authority = authority[(authority.LastIndexOf('@') + 1)..];
-        if (HaAgent.Core.Settings.ValueParsers.HostAndPort(authority, DefaultPort) is not (
+        if (ValueParsers.HostAndPort(authority, DefaultPort) is not (
             { Length: > 0 } host, > 0 and var port))
         {
             return false;
         }
 
-        address = new(Uri.UnescapeDataString(host), port, database.Length == 0 ? null : database);
+        // The password file has no way to escape a line feed, and libpq ends a value at a NUL.
+        host = Uri.UnescapeDataString(host);
+        if (!PrintableText.IsPrintable(host) || !PrintableText.IsPrintable(database))
+        {
+            return false;
+        }
+
+        address = new(host, port, database.Length == 0 ? null : database);
         return true;
     }
 }

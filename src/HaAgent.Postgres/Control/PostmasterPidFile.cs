@@ -43,7 +43,7 @@ internal sealed record PostmasterPidFile(
         }
 
         _ = long.TryParse(Line(2), NumberStyles.None, CultureInfo.InvariantCulture, out var startedAt);
-        _ = int.TryParse(Line(3), NumberStyles.None, CultureInfo.InvariantCulture, out var port);
+        _ = ushort.TryParse(Line(3), NumberStyles.None, CultureInfo.InvariantCulture, out var port);
         var status = Line(7) switch
         {
             "ready" => PostmasterStatus.Ready,

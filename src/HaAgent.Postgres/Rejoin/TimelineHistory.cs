@@ -3,6 +3,7 @@ using System.Globalization;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Rejoin;
 
@@ -23,9 +24,12 @@ internal static class TimelineHistory
             var fields = line.Split('\t', 3, StringSplitOptions.TrimEntries);
             if (fields.Length >= 2
                 && uint.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var parent)
-                && Lsn.TryParse(fields[1], out var switchPoint))
+                && parent is > 0 and < Timeline.Limit
+                && Lsn.TryParse(fields[1], out var switchPoint) && switchPoint.Value is > 0 and <= long.MaxValue)
             {
-                lines.Add(new(new(parent), switchPoint, fields.Length > 2 ? fields[2] : "", null, null));
+                // The line is published in /history. The reason can name a restore point, which is any text.
+                var reason = fields.Length > 2 ? PrintableText.Escape(fields[2]) : "";
+                lines.Add(new(new(parent), switchPoint, reason, null, null));
             }
         }
 

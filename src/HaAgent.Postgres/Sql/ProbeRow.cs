@@ -107,7 +107,11 @@ internal static class ProbeRow
     private static Timeline Later(Timeline a, Timeline b) => a >= b ? a : b;
 
     private static DateTimeOffset? Moment(DbDataReader row, int column) =>
-        row.IsDBNull(column)
-            ? null
-            : DateTimeOffset.UnixEpoch.AddTicks((long)(row.GetDouble(column) * TimeSpan.TicksPerSecond));
+        row.IsDBNull(column) ? null : Moment(row.GetDouble(column));
+
+    /// <summary>Null outside the years 1970 to 9999. PostgreSQL's timestamps reach further, up to infinity.</summary>
+    internal static DateTimeOffset? Moment(double epochSeconds) =>
+        epochSeconds >= 0 && epochSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+            ? DateTimeOffset.UnixEpoch.AddTicks((long)(epochSeconds * TimeSpan.TicksPerSecond))
+            : null;
 }
