@@ -1,0 +1,58 @@
+using System.Text.Json;
+using CsCheck;
+using HaAgent.Core.Settings;
+using HaAgent.Ctl.Prompts;
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests;
+
+public class InputFuzzTests
+{
+    /// <summary>Commands that read the DCS and contact no member. Those that ask a question get no answer.</summary>
+    private static readonly Gen<string> Command = HostileInput.OneOf(
+        "list batman", "list batman -e", "list batman -f json", "list batman -f yaml", "list batman -f tsv",
+        "topology batman", "history batman", "history batman -f yaml", "dsn batman", "dsn batman -r replica",
+        "switchover batman", "failover batman", "restart batman", "reinit batman b", "remove batman");
+
+    [Fact]
+    public void CommandsPrintNoControlCharacter_WhateverTheRecordsHold() =>
+        Fuzz.Check(Gen.Select(Command, HostileInput.Record.Array[1, 3]), input =>
+        {
+            var (command, records) = input;
+            var cluster = new StoredCluster
+            {
+                ["initialize"] = "7710413840860529352",
+                ["config"] = Given.Timing,
+                ["leader"] = "a",
+                ["members/a"] = Given.Primary("10.0.0.1"),
+                ["members/b"] = Given.Replica("10.0.0.2"),
+            };
+            Array.ForEach(records, record => cluster[record.Key] = record.Value);
+
+            var (code, output, error) = Run(cluster, command);
+
+            Assert.True(code == 0 || !command.StartsWith("list", StringComparison.Ordinal), error);
+            Assert.Equal(PrintableText.Escape(output + error, keep: "\n\t"), output + error);
+            Assert.DoesNotContain("\nforged", output + error);
+            if (command.EndsWith("json", StringComparison.Ordinal))
+            {
+                JsonDocument.Parse(output).Dispose();
+            }
+        });
+
+    [Fact]
+    public void ScheduleIsInRangeOrRefused() => Fuzz.Check(Gen.OneOf(HostileInput.Date, HostileInput.Text), text =>
+    {
+        try
+        {
+            Assert.True(ScheduleText.Parse(text, TimeProvider.System) is not { } at || ScheduleRange.Contains(at));
+        }
+        catch (CtlException refusal)
+        {
+            Assert.Contains("scheduled timestamp", refusal.Message);
+        }
+    });
+
+    private static Outcome Run(StoredCluster cluster, string command) =>
+        new Call(cluster).RunAsync(command.Split(' ')).GetAwaiter().GetResult();
+}

@@ -1,0 +1,105 @@
+using CsCheck;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Tests.Records;
+
+/// <summary>Generated DCS records go through the parser, the rules, the upkeep and the REST documents.</summary>
+public class RecordFuzzTests
+{
+    private static readonly Gen<(SyncMode Mode, bool Failsafe, (string Key, string Value)[] Records)> Inputs =
+        Gen.Select(Gen.Enum<SyncMode>(), Gen.Bool, HostileInput.Record.Array[1, 2]);
+
+    [Fact]
+    public void LeaderStaysPrimary_AndRewritesItsUnreadableRecords() => Fuzz.Check(Inputs, input =>
+    {
+        var node = Put(new("a", input.Mode, input.Failsafe), input.Records);
+
+        var decision = node.Settle();
+        var areAllUnreadable = AreAllUnreadable(node, input.Records);
+        node.RunUpkeep();
+
+        var metric = $"haagent_unreadable_records{{scope=\"demo\",name=\"a\"}} {node.Cluster.Unreadable.Length}\n";
+        Assert.Contains(metric, node.RenderDocuments());
+        if (areAllUnreadable && input.Records.All(record => record.Key != "leader"))
+        {
+            Assert.Equal(ReasonId.Steady, decision.Reason.Id);
+            node.Settle();
+            Assert.All(node.Cluster.Unreadable, record =>
+                Assert.True(record.Record is null or DcsRecord.Failover && record.Key != "members/a", record.Key));
+        }
+    });
+
+    [Fact]
+    public void ReplicaKeepsFollowing_AndNeverTakesAnExistingLock() => Fuzz.Check(Inputs, input =>
+    {
+        var node = Put(new("b", input.Mode, input.Failsafe), input.Records);
+
+        var decision = node.Settle();
+        node.RunUpkeep();
+
+        Assert.True(decision is not Decision.RaceForLease || node.ValueOf("leader").Length == 0);
+        Assert.All(node.Log.Of(LogLevel.Warning), line => Assert.True(PrintableText.IsPrintable(line), line));
+        Assert.All(node.Cluster.Members, AssertAddressesAreUsable);
+        if (AreAllUnreadable(node, input.Records) && input.Records.All(record => record.Key != "leader"))
+        {
+            Assert.Equal(ReasonId.Following, decision.Reason.Id);
+            Assert.Equal("postgres://a:5432/postgres", node.View.Upstream()?.ConnUrl);
+        }
+    });
+
+    [Fact]
+    public void ElectionEndsInPromotion_UnlessItsEvidenceIsUnreadable() => Fuzz.Check(Inputs, input =>
+    {
+        var node = Put(new NodeWithRecords("b", input.Mode, input.Failsafe).LoseLeader(), input.Records);
+
+        var isPromoted = node.Settle() is Decision.StartJob { Job: JobSpec.Promote };
+        node.RunUpkeep();
+
+        if (!AreAllUnreadable(node, input.Records))
+        {
+            return;
+        }
+
+        var keys = input.Records.Select(record => record.Key).ToList();
+        var lacksEvidence = keys.Contains("leader")
+            || (keys.Contains("sync") && input.Mode != SyncMode.Off)
+            || (keys.Contains("failsafe") && input.Failsafe);
+        Assert.Equal(!lacksEvidence, isPromoted);
+    });
+
+    [Fact]
+    public void StoppedOrPausedNodeNeitherExitsNorBootstraps() =>
+        Fuzz.Check(Gen.Select(Inputs, HostileInput.OneOf("a", "b"), Gen.Int[0, 2], Gen.Bool), input =>
+        {
+            var ((mode, failsafe, records), self, situation, isLeaderLost) = input;
+            var node = new NodeWithRecords(self, mode, failsafe);
+            _ = situation == 0 ? node.Pause() : node.Stop(losesData: situation == 1);
+
+            var decision = Put(isLeaderLost ? node.LoseLeader() : node, records).Settle();
+            node.RunUpkeep();
+
+            Assert.False(decision is Decision.CreateInitialize);
+            Assert.False(decision is Decision.Exit && AreAllUnreadable(node, records));
+        });
+
+    private static NodeWithRecords Put(NodeWithRecords node, (string Key, string Value)[] records) =>
+        records.Aggregate(node, (changed, record) => changed.Put(record.Key, record.Value));
+
+    /// <summary>A readable record may be false, and is then rightly acted on.</summary>
+    private static bool AreAllUnreadable(NodeWithRecords node, (string Key, string Value)[] records) => records.All(
+        record => node.Log.Of(LogLevel.Warning).Any(line =>
+            line.Contains($"record {PrintableText.Excerpt(record.Key)} is unreadable", StringComparison.Ordinal)));
+
+    private static void AssertAddressesAreUsable(Member member)
+    {
+        Assert.True(PrintableText.IsPrintable(Uri.UnescapeDataString(member.ConnUrl ?? "")));
+        if (Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url) && url.Scheme is "http" or "https")
+        {
+            Assert.NotEmpty(new Uri(url, "/failsafe").IdnHost);
+        }
+    }
+}
