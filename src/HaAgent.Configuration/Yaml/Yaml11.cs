@@ -18,6 +18,7 @@ public static class Yaml11
     /// </summary>
     internal const int DeepestNesting = 60;
     internal const int MostNodes = 200_000;
+    internal const int MostCharacters = 16 * 1024 * 1024;
 
     /// <param name="text">One document; may be empty.</param>
     /// <param name="source">File or variable name, for messages.</param>
@@ -36,7 +37,8 @@ public static class Yaml11
         {
             throw Malformed(source, malformed.Start, Sentence(malformed.Message));
         }
-        catch (Exception malformed) when (malformed is InvalidOperationException or ArgumentException or FormatException)
+        catch (Exception malformed) when (malformed is InvalidOperationException or ArgumentException or FormatException
+            or OverflowException)
         {
             // The parser gives up with these on some malformed texts, e.g. a list in brackets that is never closed.
             throw Malformed(source, events.Current?.End ?? Mark.Empty, "malformed YAML after this point.");

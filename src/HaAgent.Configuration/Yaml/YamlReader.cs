@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
@@ -10,6 +11,7 @@ internal sealed class YamlReader(Parser events)
     private readonly Dictionary<AnchorName, (JsonNode? Node, YamlScalarKind Kind)> _anchors = [];
     private readonly HashSet<AnchorName> _open = [];
     private int _nodes;
+    private long _characters;
 
     public JsonNode? ReadDocument()
     {
@@ -35,7 +37,7 @@ internal sealed class YamlReader(Parser events)
     {
         if (events.TryConsume<AnchorAlias>(out var alias))
         {
-            return Resolve(alias);
+            return Resolve(alias, depth);
         }
 
         if (!events.Accept<NodeEvent>(out var start))
@@ -43,12 +45,7 @@ internal sealed class YamlReader(Parser events)
             throw new SemanticErrorException(events.Current!.Start, events.Current.End, "expected a value.");
         }
 
-        if (depth > Yaml11.DeepestNesting)
-        {
-            throw new SemanticErrorException(start.Start, start.End, $"nested deeper than {Yaml11.DeepestNesting} "
-                + "levels.");
-        }
-
+        RequireDepth(depth, start);
         var anchor = start.Anchor;
         if (!anchor.IsEmpty)
         {
@@ -57,11 +54,11 @@ internal sealed class YamlReader(Parser events)
         }
 
         var read = ReadBare(start, depth);
-        Count(1, start);
+        Count(1, (start as Scalar)?.Value.Length ?? 0, start);
         if (!anchor.IsEmpty)
         {
             _open.Remove(anchor);
-            _anchors[anchor] = (read.Node?.DeepClone(), read.Kind);
+            _anchors[anchor] = read; // not copied here: nodes are never changed, and each alias gets its own copy
         }
 
         return read;
@@ -136,7 +133,7 @@ internal sealed class YamlReader(Parser events)
         _ => throw new SemanticErrorException(at.Start, at.End, "'<<' takes a map or a list of maps."),
     };
 
-    private (JsonNode? Node, YamlScalarKind Kind) Resolve(AnchorAlias alias)
+    private (JsonNode? Node, YamlScalarKind Kind) Resolve(AnchorAlias alias, int depth)
     {
         if (_open.Contains(alias.Value))
         {
@@ -146,15 +143,31 @@ internal sealed class YamlReader(Parser events)
 
         if (!_anchors.TryGetValue(alias.Value, out var found))
         {
-            throw new SemanticErrorException(alias.Start, alias.End, $"found undefined alias '{alias.Value}'.");
+            // The name is not shown: it is often an unquoted password.
+            throw new SemanticErrorException(
+                alias.Start, alias.End, "found undefined alias. Put a value that begins with * in quotes.");
         }
 
-        Count(Size(found.Node), alias);
+        CountCopy(found.Node, depth, alias);
         return (found.Node?.DeepClone(), found.Kind);
     }
 
-    private void Count(int nodes, ParsingEvent at)
+    private static void RequireDepth(int depth, ParsingEvent at)
     {
+        if (depth > Yaml11.DeepestNesting)
+        {
+            throw new SemanticErrorException(at.Start, at.End, $"nested deeper than {Yaml11.DeepestNesting} levels.");
+        }
+    }
+
+    private void Count(int nodes, int characters, ParsingEvent at)
+    {
+        _characters += characters;
+        if (_characters > Yaml11.MostCharacters)
+        {
+            throw new SemanticErrorException(at.Start, at.End, "the document has more than 16 MB of text.");
+        }
+
         _nodes += nodes;
         if (_nodes > Yaml11.MostNodes)
         {
@@ -163,12 +176,22 @@ internal sealed class YamlReader(Parser events)
         }
     }
 
-    private static int Size(JsonNode? node) => 1 + node switch
+    /// <summary>Applies the limits to the copy that an alias stands for, as if it were written out there.</summary>
+    private void CountCopy(JsonNode? node, int depth, AnchorAlias alias)
     {
-        JsonObject map => map.Sum(pair => Size(pair.Value)),
-        JsonArray array => array.Sum(Size),
-        _ => 0,
-    };
+        RequireDepth(depth, alias);
+        Count(1, ValueParsers.Text(node)?.Length ?? 0, alias);
+        foreach (var item in node as JsonArray ?? [])
+        {
+            CountCopy(item, depth + 1, alias);
+        }
+
+        foreach (var (key, value) in node as JsonObject ?? [])
+        {
+            Count(0, key.Length, alias);
+            CountCopy(value, depth + 1, alias);
+        }
+    }
 }
 
 internal static class ParserExtensions

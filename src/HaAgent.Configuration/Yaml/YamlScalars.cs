@@ -14,6 +14,9 @@ internal enum YamlScalarKind { NotScalar, Text, Null, Bool, Integer, Real, Times
 /// <summary>The scalars of YAML 1.1's safe schema (yaml.org/type), as PyYAML reads them.</summary>
 internal static partial class YamlScalars
 {
+    /// <summary>Converting a number takes quadratic time. Python has the same limit.</summary>
+    private const int MostDigits = 4300;
+
     /// <summary>The type of a plain (unquoted) scalar.</summary>
     public static YamlScalarKind KindOf(string plain)
     {
@@ -41,14 +44,18 @@ internal static partial class YamlScalars
     {
         var isPlain = scalar.Tag.IsEmpty ? scalar.Style is ScalarStyle.Plain or ScalarStyle.Any : false;
         var kind = isPlain ? KindOf(scalar.Value) : YamlTags.KindOf(scalar);
+        if (kind is YamlScalarKind.Integer or YamlScalarKind.Real && scalar.Value.Length > MostDigits)
+        {
+            throw new SemanticErrorException(scalar.Start, scalar.End, $"a number has more than {MostDigits} digits.");
+        }
+
         try
         {
             return (ToJson(scalar.Value, kind), kind);
         }
         catch (Exception bad) when (bad is FormatException or OverflowException)
         {
-            throw new SemanticErrorException(scalar.Start, scalar.End, $"'{scalar.Value}' is not of the type that "
-                + "its tag names.");
+            throw new SemanticErrorException(scalar.Start, scalar.End, "the value does not match its tag.");
         }
     }
 

@@ -43,6 +43,7 @@ internal static class YamlTags
     private static string Name(NodeEvent node) =>
         node.Tag.Value.StartsWith("!!", StringComparison.Ordinal) ? Prefix + node.Tag.Value[2..] : node.Tag.Value;
 
+    /// <summary>The tag is not shown: it is often an unquoted password.</summary>
     private static SemanticErrorException Unknown(NodeEvent node) =>
-        new(node.Start, node.End, $"could not determine a constructor for the tag '{node.Tag.Value}'.");
+        new(node.Start, node.End, "unknown tag. Put a value that begins with ! in quotes.");
 }
