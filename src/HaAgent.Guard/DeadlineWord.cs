@@ -130,6 +130,7 @@ public sealed unsafe class DeadlineWord : IDisposable
     public static DeadlineWord Open(string runDirectory, string dataDirectory, Guid? bootId = null)
     {
         var path = System.IO.Path.Join(runDirectory, $"deadline-{DataDirectoryKey.Of(dataDirectory)}");
+        OwnFile.Ensure(path);
         var word = Map(path, FileMode.OpenOrCreate);
         word.Adopt(bootId ?? CurrentBootId(), DataDirectoryKey.Hash(dataDirectory), dataDirectory);
         return word;

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
+using HaAgent.Guard;
 using HaAgent.Postgres.Config;
 using HaAgent.Postgres.Control;
 
@@ -100,7 +101,22 @@ public static class PostgresPreflight
             problems.Add(new("postgresql.pgpass", options.PassFile,
                 $"cannot be written: {directory} is not writable for this user."));
         }
+        else if (IsOccupied(options.PassFile, directory) && PostmasterPidFileIsAbsent(options))
+        {
+            problems.Add(new("postgresql.pgpass", options.PassFile,
+                "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."));
+        }
     }
+
+    /// <summary>In a directory with the sticky bit, only its owner can replace the files of other users.</summary>
+    private static bool IsOccupied(string file, string directory) => OwnFile.HasAnotherOwner(file)
+        && UnixFile.Stat(directory) is var (owner, mode)
+        && mode.HasFlag(UnixFileMode.StickyBit)
+        && owner != UnixFile.CurrentUser;
+
+    /// <summary>Another user's file in /tmp must not keep the agent of a running primary from starting.</summary>
+    private static bool PostmasterPidFileIsAbsent(PostgresOptions options) =>
+        !File.Exists(Path.Combine(options.DataDirectory, "postmaster.pid"));
 
     private static void CheckPrograms(
         PostgresEffectiveConfiguration configuration, List<ConfigurationException> problems)

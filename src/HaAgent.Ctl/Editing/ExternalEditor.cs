@@ -32,7 +32,10 @@ internal static class ExternalEditor
         }
         finally
         {
-            File.Delete(file);
+            if (File.Exists(file))
+            {
+                File.Delete(file);
+            }
         }
     }
 

@@ -1,3 +1,5 @@
+using HaAgent.Guard;
+
 namespace HaAgent.Postgres.Config;
 
 /// <summary>Replaces files so that a reader, and a reboot, sees the old content or the new one whole.</summary>
@@ -7,14 +9,13 @@ internal static class AtomicFile
     private const string TemporarySuffix = ".haagent-new";
 
     /// <summary>Writes, synchronises, renames, and synchronises the directory.</summary>
+    /// <remarks>A link or a FIFO at the path is replaced. Nothing is written through it.</remarks>
     /// <param name="mode">Exactly these bits, whatever the umask; set before any content is there.</param>
     /// <exception cref="IOException">It could not be written; the old file is untouched.</exception>
     /// <exception cref="UnauthorizedAccessException">It may not be written.</exception>
     public static void Write(string path, string content, UnixFileMode mode = OwnerOnly)
     {
-        // A link (Debian keeps configuration files elsewhere) stays a link: what it points to is replaced.
-        var target = File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
-        var temporary = target + TemporarySuffix;
+        var temporary = path + TemporarySuffix;
         File.Delete(temporary);
         using (var file = new FileStream(temporary, new FileStreamOptions
         {
@@ -29,14 +30,14 @@ internal static class AtomicFile
             file.Flush(flushToDisk: true);
         }
 
-        File.Move(temporary, target, overwrite: true);
-        UnixFile.SynchronizeDirectory(Path.GetDirectoryName(target)!);
+        File.Move(temporary, path, overwrite: true);
+        UnixFile.SynchronizeDirectory(Path.GetDirectoryName(path)!);
     }
 
     /// <summary>Writes only when the content differs; true when it did.</summary>
     public static bool WriteIfDifferent(string path, string content, UnixFileMode mode)
     {
-        if (File.Exists(path) && File.ReadAllText(path) == content && File.GetUnixFileMode(path) == mode)
+        if (OwnFile.Is(path) && Holds(path, content, mode))
         {
             return false;
         }
@@ -54,18 +55,38 @@ internal static class AtomicFile
     {
         if (IsBelow(path, dataDirectory))
         {
-            return WriteIfDifferent(path, content, ModeFor(path, dataDirectory));
+            return WriteThroughLink(path, content, ModeFor(path, dataDirectory));
         }
 
         if (HoldsPassword(content))
         {
-            return WriteIfDifferent(path, content, OwnerOnly);
+            return WriteThroughLink(path, content, OwnerOnly);
         }
 
         // The file was only closed to others because it held a password.
         var present = Array.Find([path, like], file => File.Exists(file) && !HoldsPassword(File.ReadAllText(file)));
-        return WriteIfDifferent(path, content, present is not null && UnixFile.Stat(present) is var (_, mode) ? mode : ModeForNew(path, dataDirectory));
+        var mode = present is null ? null : UnixFile.Stat(present)?.Mode;
+        return WriteThroughLink(path, content, mode ?? ModeForNew(path, dataDirectory));
     }
+
+    /// <summary>
+    /// Configuration files may be links to another directory, and stay links. Only users who may change the server's
+    /// configuration anyway can create them.
+    /// </summary>
+    private static bool WriteThroughLink(string path, string content, UnixFileMode mode)
+    {
+        var target = File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
+        if (File.Exists(target) && Holds(target, content, mode))
+        {
+            return false;
+        }
+
+        Write(target, content, mode);
+        return true;
+    }
+
+    private static bool Holds(string path, string content, UnixFileMode mode) =>
+        File.ReadAllText(path) == content && File.GetUnixFileMode(path) == mode;
 
     /// <summary>
     /// The rules for clients may contain a password (<c>ldapbindpasswd</c>, <c>radiussecrets</c>). Debian also closes these files to others.

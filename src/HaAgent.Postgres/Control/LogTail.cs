@@ -1,4 +1,5 @@
 using System.Text;
+using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Control;
 
@@ -19,9 +20,17 @@ internal sealed class LogTail
 
     /// <summary>
     /// Remembers the present end of the file. A file that has grown large is renamed first, and one old file is kept.
+    /// A link, a FIFO or a file of another user is removed, and a missing file is created.
     /// </summary>
+    /// <exception cref="IOException">The file cannot be created.</exception>
+    /// <exception cref="UnauthorizedAccessException">What is at the path cannot be removed.</exception>
     public static LogTail Begin(string path)
     {
+        if (!OwnFile.Is(path))
+        {
+            File.Delete(path);
+        }
+
         var length = File.Exists(path) ? new FileInfo(path).Length : 0;
         if (length > RotateAbove)
         {
@@ -29,6 +38,7 @@ internal sealed class LogTail
             length = 0;
         }
 
+        OwnFile.Ensure(path);
         return new(path, length);
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Configuration.Options;
+using HaAgent.Guard;
 using Serilog;
 using Serilog.Core;
 using Serilog.Events;
@@ -73,6 +74,11 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     private void Open()
     {
         Close();
+        if (OwnFile.IsUntrustedLink(_path))
+        {
+            throw new IOException($"{_path} is a hard link, or a link or FIFO of another user: remove it");
+        }
+
         _file = new LoggerConfiguration()
             .MinimumLevel.Is(LevelAlias.Minimum)
             .AuditTo.File(_line, _path) // the form that tells of a failure

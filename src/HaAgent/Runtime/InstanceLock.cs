@@ -33,6 +33,7 @@ internal sealed partial class InstanceLock : IDisposable
     public static InstanceLock Take(string runDirectory, string dataDirectory)
     {
         var path = Path.Join(runDirectory, $"agent-{DataDirectoryKey.Of(dataDirectory)}.lock");
+        CreateOwnFile(path, runDirectory);
         var file = new SafeFileHandle(
             OpenFile(path, OpenReadWrite | OpenCreate | OpenCloseOnExec, OwnerOnly), ownsHandle: true);
         if (file.IsInvalid)
@@ -60,6 +61,19 @@ internal sealed partial class InstanceLock : IDisposable
     }
 
     public void Dispose() => _file.Dispose();
+
+    private static void CreateOwnFile(string path, string runDirectory)
+    {
+        try
+        {
+            OwnFile.Ensure(path);
+        }
+        catch (IOException e)
+        {
+            throw new ConfigurationException($"The run directory '{runDirectory}' cannot be used ({e.Message}):"
+                + " create it and give it to the user that runs haagent");
+        }
+    }
 
     private static void WritePid(SafeFileHandle file)
     {

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
 using HaAgent.Core.Settings;
+using HaAgent.Guard;
 using HaAgent.Postgres.Describing;
 using HaAgent.Runtime;
 
@@ -102,6 +103,7 @@ internal static class GenerateCommand
                 Directory.CreateDirectory(folder);
             }
 
+            OwnFile.Ensure(path);
             using var file = new FileStream(path, new FileStreamOptions
             {
                 Mode = FileMode.OpenOrCreate,

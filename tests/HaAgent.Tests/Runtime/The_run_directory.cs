@@ -4,6 +4,7 @@ using HaAgent.Guard;
 using HaAgent.Guarding;
 using HaAgent.Runtime;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Runtime;
@@ -44,10 +45,10 @@ public class The_lock_of_an_agent
     }
 
     [Fact]
-    public void Is_taken_though_the_disk_has_no_room_for_its_pid()
+    public async Task Is_taken_though_the_disk_has_no_room_for_its_pid()
     {
         using var run = TempFolder.Create("run");
-        File.CreateSymbolicLink(Path.Join(run.Path, $"agent-{DataDirectoryKey.Of("/data/a")}.lock"), FullDisk.Path);
+        using var disk = await FullDisk.MountAsync(run.Path);
         using var taken = InstanceLock.Take(run.Path, "/data/a");
     }
 
@@ -62,23 +63,31 @@ public class The_lock_of_an_agent
 [Collection(typeof(Alone))]
 public class The_deadline_of_the_lease_guard
 {
-    [Theory]
-    [InlineData(FullDisk.Path)]
-    [InlineData("/")]
-    public void Cannot_be_kept_in_a_run_directory_that_cannot_be_written(string target)
+    [Fact]
+    public async Task Cannot_be_kept_in_a_run_directory_that_cannot_be_written()
     {
         using var run = TempFolder.Create("run");
-        File.CreateSymbolicLink(Path.Join(run.Path, $"deadline-{DataDirectoryKey.Of("/data/a")}"), target);
+        using var disk = await FullDisk.MountAsync(run.Path);
         var error = Assert.Throws<ConfigurationException>(() => LeaseGuard.OpenWord(run.Path, "/data/a"));
         Assert.Equal(("haagent.run_dir", run.Path), (error.Setting, error.Value));
         TestContext.Current.TestOutputHelper?.WriteLine(error.Message);
     }
 }
 
-/// <summary>A file on which no space is left. Locked by whoever has it open: for one test at a time.</summary>
+/// <summary>A file system without free space. The test is skipped if this user cannot mount one.</summary>
 file static class FullDisk
 {
-    public const string Path = "/dev/full";
+    public static async Task<SmallVolume> MountAsync(string folder)
+    {
+        if (await SmallVolume.RefusedAsync() is { } refused)
+        {
+            Assert.Skip(refused);
+        }
+
+        var volume = await SmallVolume.MountAsync(folder, mebibytes: 1);
+        volume.Fill();
+        return volume;
+    }
 }
 
 public class The_clock_of_the_agent
