@@ -12,6 +12,7 @@ public sealed class The_etcd_section
     [Theory]
     [InlineData("""{"host":"etcd.example.org"}""", "http://etcd.example.org:2379/")]
     [InlineData("""{"host":"10.0.0.1:4001"}""", "http://10.0.0.1:4001/")]
+    [InlineData("""{"host":"10.0.0.1","port":4001}""", "http://10.0.0.1:4001/")]
     [InlineData("""{"host":"[fd00::1]:2379"}""", "http://[fd00::1]:2379/")]
     [InlineData("""{"host":"fd00::1"}""", "http://[fd00::1]:2379/")]
     [InlineData("""{"host":"10.0.0.1","protocol":"https"}""", "https://10.0.0.1:2379/")]
@@ -33,6 +34,13 @@ public sealed class The_etcd_section
     [InlineData("""{"proxy":"http://a:1"}""", false)]
     public void Asks_the_cluster_for_its_members_unless_there_are_proxies(string section, bool discovers) =>
         Assert.Equal(discovers, Read(section).DiscoverMembers);
+
+    [Theory]
+    [InlineData("""{"host":"a"}""", true)]
+    [InlineData("""{"host":"a","protocol":"https"}""", false)]
+    [InlineData("""{"url":"https://a"}""", false)]
+    public void AllowsAdvertisedHttpUrls_OnlyWithoutTls(string section, bool isAllowed) =>
+        Assert.Equal(isAllowed, Read(section).Allows(new("http://b:2379")));
 
     [Fact]
     public void Takes_user_and_password_from_the_url_or_from_their_own_settings()

@@ -6,6 +6,8 @@ namespace HaAgent.Dcs.Etcd;
 /// <summary>PEM files named in the configuration.</summary>
 internal static class EtcdCertificates
 {
+    private const long MaxBytes = 16 << 20;
+
     /// <summary>The authorities to trust; null when none are given.</summary>
     public static X509Certificate2Collection? Authorities(EtcdOptionsReader settings, string name)
     {
@@ -78,7 +80,11 @@ internal static class EtcdCertificates
     {
         try
         {
-            return File.ReadAllText(path);
+            // FIFOs and devices have length zero, and reading them might never end.
+            var file = (FileInfo?)File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path);
+            return file.Length is > 0 and <= MaxBytes
+                ? File.ReadAllText(path)
+                : throw settings.Bad(name, "is empty, or not a regular file of at most 16 MB.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {

@@ -62,6 +62,9 @@ internal sealed class EtcdConnection : IDisposable
     /// <summary>Ask the cluster for its members; not behind proxies.</summary>
     public bool Discovers => _options.DiscoverMembers;
 
+    /// <inheritdoc cref="EtcdOptions.Allows"/>
+    public bool Allows(Uri url) => _options.Allows(url);
+
     /// <summary>The user, and the token that etcd gave for it.</summary>
     public EtcdLogin Login { get; }
 

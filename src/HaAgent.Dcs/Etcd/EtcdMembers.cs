@@ -45,7 +45,7 @@ internal sealed class EtcdMembers(EtcdConnection connection, ILogger log)
             members++;
             if (member.ID != list.Header.MemberId)
             {
-                others.AddRange(member.ClientURLs.Select(Address).OfType<Uri>());
+                others.AddRange(member.ClientURLs.Select(Address).OfType<Uri>().Where(connection.Allows));
             }
         }
 

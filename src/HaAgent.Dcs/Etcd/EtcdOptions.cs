@@ -38,6 +38,9 @@ public sealed class EtcdOptions
     /// <summary>The section asks for TLS, by its protocol or a certificate: then SRV records may not lead to an etcd without it.</summary>
     internal bool WantsTls { get; init; }
 
+    /// <summary>Whether a client URL that etcd advertises may be used. With TLS, one in plain text may not.</summary>
+    internal bool Allows(Uri url) => !WantsTls || url.Scheme == Uri.UriSchemeHttps;
+
     /// <summary>Reads the <c>etcd3</c> (or <c>etcd</c>) section.</summary>
     /// <param name="section">The section's settings.</param>
     /// <param name="scope">The cluster's name.</param>

@@ -14,6 +14,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     private const int DefaultPort = 2379;
 
     private static readonly string[] DiscoverySettings = ["srv", "discovery_srv", "srv_domain"];
+    private static readonly string[] TlsFiles = ["cacert", "cert", "key"];
 
     public EtcdOptions Read(DcsKeys keys, NodeName self)
     {
@@ -28,13 +29,19 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             throw new ConfigurationException($"{sectionName}.password", null, "is missing; a username needs one.");
         }
 
+        if (password is not null && username is null)
+        {
+            throw new ConfigurationException($"{sectionName}.username", null, "is missing; a password needs one.");
+        }
+
+        RefuseIgnoredTls(first);
         return new()
         {
             Endpoints = [.. endpoints.Select(WithoutCredentials)],
             DiscoverMembers = Text("proxy") is null && !(ValueParsers.Bool(section["use_proxies"]) ?? false),
             SrvSuffix = Text("srv_suffix"),
             SectionName = sectionName,
-            WantsTls = Text("protocol") == Uri.UriSchemeHttps || Text("cacert") is not null || Text("cert") is not null,
+            WantsTls = first.Scheme == Uri.UriSchemeHttps || Protocol() == Uri.UriSchemeHttps || TlsFile() is not null,
             Keys = keys,
             Self = self,
             User = username is null ? null : new(username, password!), // checked above
@@ -48,6 +55,35 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
 
     private System.Security.Cryptography.X509Certificates.X509Certificate2Collection? Certificates(string name) =>
         EtcdCertificates.Authorities(this, name);
+
+    private string Protocol() => Text("protocol") switch
+    {
+        null => Uri.UriSchemeHttp,
+        ("http" or "https") and var protocol => protocol,
+        _ => throw Bad("protocol", "must be http or https."),
+    };
+
+    /// <summary>The first setting that names a certificate or a key; null if there is none.</summary>
+    private string? TlsFile() => Array.Find(TlsFiles, name => Text(name) is not null);
+
+    /// <summary>A section that asks for TLS in any way must not lead to a connection in plain text.</summary>
+    private void RefuseIgnoredTls(Uri endpoint)
+    {
+        if (endpoint.Scheme != Uri.UriSchemeHttp)
+        {
+            return;
+        }
+
+        if (Protocol() == Uri.UriSchemeHttps)
+        {
+            throw Bad("protocol", "contradicts the URL, which begins with http://. Make it https://.");
+        }
+
+        if (TlsFile() is { } name)
+        {
+            throw Bad(name, "has no effect without TLS. Set protocol: https (or an https:// URL), or remove it.");
+        }
+    }
 
     private ImmutableArray<Uri> ReadEndpoints()
     {
@@ -92,6 +128,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     private Uri Url(string name)
     {
         if (!Uri.TryCreate(Text(name), UriKind.Absolute, out var url) || url.Host.Length == 0
+            || !url.OriginalString.Contains("://", StringComparison.Ordinal) // Uri also takes backslashes
             || (url.Scheme != Uri.UriSchemeHttp && url.Scheme != Uri.UriSchemeHttps))
         {
             throw new ConfigurationException(
@@ -106,13 +143,9 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
 
     private Uri Host(string name, string text)
     {
-        var protocol = Text("protocol") ?? Uri.UriSchemeHttp;
-        if (protocol is not ("http" or "https"))
-        {
-            throw Bad("protocol", "must be http or https.");
-        }
-
-        if (ValueParsers.HostAndPort(text, DefaultPort) is not var (host, port) || host.Length == 0
+        var protocol = Protocol();
+        var defaultPort = ValueParsers.Integer(section["port"]) is > 0 and <= 65535 and var given ? given : DefaultPort;
+        if (ValueParsers.HostAndPort(text, (int)defaultPort) is not var (host, port) || host.Length == 0
             || Uri.CheckHostName(host) == UriHostNameType.Unknown)
         {
             throw new ConfigurationException($"{sectionName}.{name}", text, "is not host or host:port (an IPv6 address in brackets).");

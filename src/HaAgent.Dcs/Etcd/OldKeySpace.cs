@@ -73,7 +73,8 @@ internal static class OldKeySpace
         var path = "/v2/keys" + string.Join('/', options.Keys.Prefix.TrimEnd('/').Split('/').Select(Uri.EscapeDataString));
         var answers = await Task.WhenAll(members.Select(async member =>
         {
-            var said = await Task.WhenAll(member.Select(url => AskOneAsync(http, new Uri(url, path), either.Token))).ConfigureAwait(false);
+            var asked = member.Where(options.Allows).Select(url => AskOneAsync(http, new Uri(url, path), either.Token));
+            var said = await Task.WhenAll(asked).ConfigureAwait(false);
             return said.Length > 0 ? said.MinBy(one => one.Answer) : ("a member", Answer.Unclear, "names no address of its own");
         })).ConfigureAwait(false);
         stop.ThrowIfCancellationRequested();
