@@ -177,7 +177,7 @@ public class Members
     [Theory]
     [InlineData("""{"ctl":{"authentication":{"username":"a","password":"b"}},"restapi":{"authentication":{"username":"c","password":"d"}}}""", "Basic YTpi")]
     [InlineData("""{"restapi":{"authentication":{"username":"c","password":"ü"}}}""", "Basic YzrDvA==")]
-    [InlineData("""{"ctl":{"authentication":{"username":"a"}}}""", null)]
+    [InlineData("""{"ctl":{"authentication":{}}}""", null)]
     public async Task Are_shown_the_configured_credentials(string configuration, string? header)
     {
         await using var member = new RestMember((200, "{}"));

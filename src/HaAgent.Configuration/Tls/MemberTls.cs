@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tls;
 
@@ -13,6 +14,43 @@ public static class MemberTls
     {
         ArgumentNullException.ThrowIfNull(settings);
         var verifies = !settings.Insecure || settings.CertificateFile is not null;
+        return Create(settings, verifies, checksName: !settings.Insecure);
+    }
+
+    /// <summary>
+    /// For an agent: the chain is verified if a CA or a client certificate is configured. As in Patroni, the host name
+    /// is never checked, and <c>ctl.insecure</c> turns verification off unless there is a client certificate.
+    /// </summary>
+    /// <exception cref="ConfigurationException">A file that cannot be used.</exception>
+    public static SslClientAuthenticationOptions BetweenAgents(CtlOptions settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        return Create(settings, AgentVerifies(settings), checksName: false);
+    }
+
+    /// <summary>
+    /// For an agent that starts although <see cref="BetweenAgents"/> fails. It shows no client certificate, and if the
+    /// CA file is unusable too, it accepts no member.
+    /// </summary>
+    public static SslClientAuthenticationOptions Fallback(CtlOptions settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        try
+        {
+            return Create(settings with { CertificateFile = null }, AgentVerifies(settings), checksName: false);
+        }
+        catch (ConfigurationException)
+        {
+            return new() { CertificateChainPolicy = Trusting(null, settings.CaSetting, trustsSystem: false) };
+        }
+    }
+
+    /// <summary>Whether an agent with these settings verifies the certificates of other members.</summary>
+    public static bool AgentVerifies(CtlOptions settings) =>
+        settings is { CertificateFile: not null } or { CaCertificateFile: not null, Insecure: false };
+
+    private static SslClientAuthenticationOptions Create(CtlOptions settings, bool verifies, bool checksName)
+    {
         var options = new SslClientAuthenticationOptions
         {
             CertificateChainPolicy = Trusting(verifies ? settings.CaCertificateFile : null, settings.CaSetting, trustsSystem: verifies),
@@ -23,9 +61,8 @@ public static class MemberTls
             options.ClientCertificateContext = SslStreamCertificateContext.Create(own.Certificate, own.Intermediates, offline: true);
         }
 
-        if (settings.Insecure)
+        if (!checksName)
         {
-            // With a client certificate the operator has an authority: then only the host's name is not looked at.
             var forgiven = verifies
                 ? SslPolicyErrors.RemoteCertificateNameMismatch
                 : SslPolicyErrors.RemoteCertificateChainErrors | SslPolicyErrors.RemoteCertificateNameMismatch
@@ -34,14 +71,6 @@ public static class MemberTls
         }
 
         return options;
-    }
-
-    /// <summary>As one agent asks another: the certificate is looked at only by who has one himself, the host's name never.</summary>
-    /// <exception cref="ConfigurationException">A file that cannot be used.</exception>
-    public static SslClientAuthenticationOptions BetweenAgents(CtlOptions settings)
-    {
-        ArgumentNullException.ThrowIfNull(settings);
-        return Options(settings with { Insecure = true });
     }
 
     /// <summary>

@@ -23,9 +23,16 @@ internal static class TlsFilesCheck
             }
         }
 
+        _ = MemberTls.BetweenAgents(client);
+        if (server is not null && client is { Authentication: not null, Insecure: false }
+            && !MemberTls.AgentVerifies(client))
+        {
+            notices.Add("ctl.cacert: is not set, nor is restapi.cafile, so any server at a member's address can get "
+                + "the REST password in failsafe mode. Name the CA that signs the members' certificates.");
+        }
+
         if (client.CertificateFile is { } own)
         {
-            _ = MemberTls.BetweenAgents(client);
             if (client.CaCertificateFile is null)
             {
                 notices.Add("ctl.cacert: is not set, nor is restapi.cafile, but ctl.certfile is: another member is asked only if an authority "

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
@@ -20,13 +21,14 @@ internal sealed class MemberClient : IDisposable
 
     private readonly TimeSpan _connectTimeout;
     private readonly ILogger _logger;
+    private readonly ConcurrentDictionary<string, bool> _reportedPlainText = new();
     private volatile Means _means;
 
     public MemberClient(CtlOptions settings, TimeSpan connectTimeout, ILogger logger)
     {
         _connectTimeout = connectTimeout;
         _logger = logger;
-        _means = new(Client(MemberTls.BetweenAgents(settings with { CertificateFile = null })), ShowsCertificate: false, null);
+        _means = new(Client(MemberTls.Fallback(settings)), MemberTls.AgentVerifies(settings), settings);
         Use(settings);
     }
 
@@ -38,17 +40,20 @@ internal sealed class MemberClient : IDisposable
     /// </remarks>
     public void Use(CtlOptions settings)
     {
-        var (client, showed, _) = _means;
-        var shows = settings.CertificateFile is not null;
+        var (client, verified, _) = _means;
+        var verifies = MemberTls.AgentVerifies(settings);
+        _reportedPlainText.Clear();
         try
         {
-            _means = shows || showed
-                ? new(Client(MemberTls.BetweenAgents(settings)), shows, settings.Authentication)
-                : new(client, ShowsCertificate: false, settings.Authentication);
+            _means = verifies || verified
+                ? new(Client(MemberTls.BetweenAgents(settings)), verifies, settings)
+                : new(client, Verifies: false, settings);
         }
         catch (ConfigurationException e)
         {
-            _means = _means with { Authentication = settings.Authentication };
+            _means = verified
+                ? _means with { Settings = settings }
+                : new(Client(MemberTls.Fallback(settings)), verifies, settings);
             PeersLog.CertificateKept(_logger, e.Message);
         }
     }
@@ -64,7 +69,7 @@ internal sealed class MemberClient : IDisposable
             request.Content = new StringContent(json, Encoding.UTF8, "application/json"); // disposed of with the request
         }
 
-        if (means.Authentication is { } credentials)
+        if (CtlOptions.NeedsCredentials(method) && CredentialsFor(url, means.Settings) is { } credentials)
         {
             request.Headers.TryAddWithoutValidation("Authorization", credentials.ToHeader());
         }
@@ -72,7 +77,25 @@ internal sealed class MemberClient : IDisposable
         return await means.Client.SendAsync(request, HttpCompletionOption.ResponseContentRead, stop).ConfigureAwait(false);
     }
 
+    /// <summary>Logs an error if the password would not be sent to this URL.</summary>
+    public void CheckCredentials(Uri url) => _ = CredentialsFor(url, _means.Settings);
+
     public void Dispose() => _means.Client.Dispose();
+
+    private BasicCredentials? CredentialsFor(Uri url, CtlOptions settings)
+    {
+        if (settings.Authentication is null || settings.MaySendCredentialsTo(url))
+        {
+            return settings.Authentication;
+        }
+
+        if (_reportedPlainText.TryAdd(url.Authority, true))
+        {
+            PeersLog.PasswordWithheld(_logger, url.Authority);
+        }
+
+        return null;
+    }
 
     private HttpClient Client(SslClientAuthenticationOptions tls)
     {
@@ -115,5 +138,5 @@ internal sealed class MemberClient : IDisposable
         }
     }
 
-    private sealed record Means(HttpClient Client, bool ShowsCertificate, BasicCredentials? Authentication);
+    private sealed record Means(HttpClient Client, bool Verifies, CtlOptions Settings);
 }

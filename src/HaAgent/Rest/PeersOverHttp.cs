@@ -71,6 +71,13 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         _lookedAt = secured;
         Volatile.Write(ref _lookAgainAt, (now + BetweenLooks).Ticks);
         WarmUp(secured);
+        foreach (var member in cluster.Members.Where(member => member.Name != self))
+        {
+            if (Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url))
+            {
+                _client.CheckCredentials(url);
+            }
+        }
     }
 
     /// <summary>Finds out what listens at this address. Network errors are not thrown.</summary>
@@ -265,4 +272,9 @@ internal static partial class PeersLog
     [LoggerMessage(EventId = 5210, Level = LogLevel.Error,
         Message = "The other members are shown no other certificate than before: {Problem}")]
     public static partial void CertificateKept(ILogger logger, string problem);
+
+    [LoggerMessage(EventId = 6350, Level = LogLevel.Error,
+        Message = "The member at {Address} does not use TLS, so it is not sent the REST password, and failsafe mode "
+            + "cannot reach it. Set restapi.certfile there, or ctl.insecure here")]
+    public static partial void PasswordWithheld(ILogger logger, string address);
 }

@@ -158,7 +158,8 @@ public class Peer_answers
         async Task<string?> AuthorizationAsync()
         {
             var stop = TestContext.Current.CancellationToken;
-            var asking = peers.AskAsync([new(new("b"), Url(((IPEndPoint)peer.LocalEndpoint).Port))], Patience, stop);
+            var asking = peers.AskConsentAsync(
+                [new(new("b"), Url(((IPEndPoint)peer.LocalEndpoint).Port))], "{}", Patience, stop);
             using var connection = await peer.AcceptTcpClientAsync(stop);
             using var reader = new StreamReader(connection.GetStream());
             string? found = null;

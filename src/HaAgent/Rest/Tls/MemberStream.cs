@@ -6,6 +6,9 @@ namespace HaAgent.Rest.Tls;
 /// <summary>An encrypted connection to another member, which tells a fault of TLS (<see cref="TlsFault"/>) from a member that is gone.</summary>
 internal sealed class MemberStream : SslStream
 {
+    private const string Remedy = "Put the CA that signs this member's restapi.certfile into ctl.cacert, renew that "
+        + "certificate, or find out which other server answers at its address";
+
     private bool _hasAnswered;
 
     private MemberStream(Stream plain)
@@ -33,7 +36,7 @@ internal sealed class MemberStream : SslStream
                     {
                         var accepted = shared.RemoteCertificateValidationCallback?.Invoke(sender, certificate, chain, errors)
                             ?? errors == SslPolicyErrors.None;
-                        verdict = accepted ? null : TlsFault.Of(certificate, chain);
+                        verdict = accepted ? null : $"{TlsFault.Of(certificate, chain)}. {Remedy}";
                         return accepted;
                     },
                 },
