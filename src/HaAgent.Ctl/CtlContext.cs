@@ -44,7 +44,7 @@ internal sealed class CtlContext : IDisposable
     /// <summary>Read when first asked for: <c>version</c> alone needs none.</summary>
     public CtlSettings Settings => _settings ??= _sources.LoadSettings(_options, Log);
 
-    public MemberApi Api => _api ??= new(Settings.Rest, Clock);
+    public MemberApi Api => _api ??= new(Settings.ReadTls(), Clock) { Credentials = new(Settings.ReadCredentials) };
 
     public IClusterStore Open(string cluster) => Settings.HasCitus
         ? throw new CtlException("Citus clusters are not in this version: take the citus section out of the configuration.")

@@ -251,7 +251,8 @@ public sealed class PostgresOptions
         }
         catch (FormatException e)
         {
-            throw new ConfigurationException($"bootstrap.{key}", text, $"cannot be split into words: {e.Message}.");
+            throw new ConfigurationException(
+                $"bootstrap.{key}", "(a command)", $"cannot be split into words: {e.Message}.");
         }
     }
 }

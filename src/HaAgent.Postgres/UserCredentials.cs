@@ -46,8 +46,7 @@ public sealed class UserCredentials
     {
         if (section is not null and not JsonObject)
         {
-            throw new ConfigurationException(
-                setting, ValueParsers.Text(section), "must be a map with username and password.");
+            throw new ConfigurationException(setting, null, "must be a map with username and password.");
         }
 
         var map = section as JsonObject;

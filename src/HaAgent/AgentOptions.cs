@@ -50,7 +50,7 @@ internal sealed record AgentOptions(
     /// <exception cref="ConfigurationException">The first mistake found.</exception>
     public AgentOptions Reloaded(LocalConfiguration local) => this with
     {
-        Local = local,
+        Local = Reloadable(local),
         Etcd = DcsSections.Find(local.Root) is var (name, section)
             ? EtcdOptions.Read(section, Local.Scope, Local.Namespace, Local.Name.Value, name)
             : Etcd,
@@ -68,6 +68,13 @@ internal sealed record AgentOptions(
         var node => ValueParsers.Bool(node)
             ?? throw new ConfigurationException("haagent.guard", node.ToString(), "must be on or off."),
     };
+
+    private static LocalConfiguration Reloadable(LocalConfiguration local)
+    {
+        LocalRules.RequireReloadable(local.Root);
+        _ = ReadGuard(local.Root); // only a start applies it, but that start must not fail
+        return local;
+    }
 
     private static (JsonObject Section, string Name) EtcdSection(JsonObject root)
     {

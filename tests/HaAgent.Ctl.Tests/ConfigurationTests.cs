@@ -91,7 +91,7 @@ public sealed class The_configuration : IDisposable
         _environment["PATRONI_SCOPE"] = "batman";
         _environment["PATRONI_CTL_INSECURE"] = "on";
         var settings = Load();
-        Assert.Equal(("batman", true), (settings.Scope, settings.Rest.Insecure));
+        Assert.Equal(("batman", true), (settings.Scope, settings.ReadTls().Insecure));
     }
 
     [Theory]

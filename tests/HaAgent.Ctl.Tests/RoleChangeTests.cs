@@ -195,7 +195,11 @@ public class Switchover
         var cluster = Given.Three(RestMember.Nobody);
         cluster.FailoverAnswer = WriteOutcome.Unknown;
         var run = await new Call(cluster).RunAsync("switchover", "batman", "--force");
-        Assert.Equal((1, "Error: The store did not confirm the switchover request: see the list command, then try again.\n"), (run.Code, run.Error));
+        Assert.Equal(1, run.Code);
+        Assert.Contains("WARNING - Member n0 is not accessible: ", run.Error, Ordinal);
+        Assert.EndsWith(
+            "Error: The store did not confirm the switchover request: see the list command, then try again.\n",
+            run.Error, Ordinal);
     }
 }
 

@@ -14,6 +14,9 @@ public sealed class CtlConfiguration
 {
     private static readonly string[] PathVariables = ["HAAGENTCTL_CONFIG_FILE", "PATRONICTL_CONFIG_FILE"];
 
+    /// <summary>Errors in the variables of other sections concern only the agent.</summary>
+    private static readonly string[] UsedSections = ["ctl", .. DcsSections.Supported];
+
     private CtlConfiguration(JsonObject root, string? path, ImmutableArray<string> warnings)
     {
         Root = root;
@@ -21,7 +24,7 @@ public sealed class CtlConfiguration
         Warnings = warnings;
     }
 
-    /// <summary>The whole tree, possibly empty.</summary>
+    /// <summary>The whole tree, possibly empty. Password files are not read: see <see cref="SecretFiles"/>.</summary>
     public JsonObject Root { get; }
 
     /// <summary>The file or directory that was read; null: the environment alone.</summary>
@@ -51,14 +54,18 @@ public sealed class CtlConfiguration
     {
         var path = Find(optionPath, environment);
         var overlay = EnvironmentOverlay.Read(environment);
+        var variables = overlay.ErrorsInEffect(hasFile: path is not null);
+        LocalRules.ThrowFirst(variables.Where(bad => UsedSections.Contains(bad.Section)).Select(bad => bad.Error));
         var root = LocalConfiguration.Layered(path, overlay);
+        SettingTree.RefuseNul(root);
         LegacyForms.Apply(root);
+        LocalRules.ThrowFirst(LocalRules.ClientErrors(root));
         if (!string.IsNullOrEmpty(dcsUrl))
         {
             DcsUrl.Parse(dcsUrl).ApplyTo(root);
         }
 
-        return new CtlConfiguration(root, path, overlay.Warnings);
+        return new CtlConfiguration(root, path, [.. variables.Select(bad => bad.Error.Message)]);
     }
 
     /// <summary>Where files are looked for when none is named, in this order.</summary>

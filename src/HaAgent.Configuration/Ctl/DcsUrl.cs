@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Rules;
 using HaAgent.Core.Settings;
 
@@ -16,7 +17,8 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         [("etcd", 2379), ("etcd3", 2379), ("zookeeper", 2181), ("exhibitor", 8181), ("consul", 8500)];
 
     /// <summary>What the section of the same name may hold that still makes sense with another address.</summary>
-    private static readonly string[] Kept = ["cacert", "cert", "key", "username", "password"];
+    private static readonly string[] Kept =
+        ["protocol", "cacert", "cert", "key", "username", .. SecretFiles.Forms("password")];
 
     /// <exception cref="ConfigurationException">Not a URL of this form.</exception>
     public static DcsUrl Parse(string text)
@@ -39,7 +41,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     }
 
     /// <summary>
-    /// Replaces every store section; of the one with the same name, credentials and certificates stay.
+    /// Replaces every store section; of the one with the same name, credentials and TLS settings stay.
     /// </summary>
     public void ApplyTo(JsonObject root)
     {
@@ -50,6 +52,12 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             {
                 section[key] = value.DeepClone();
             }
+        }
+
+        // The password and the certificates stay, so the connection must not fall back to plain text.
+        if (UsesTls(root[Scheme] as JsonObject))
+        {
+            section["protocol"] ??= Uri.UriSchemeHttps;
         }
 
         foreach (var name in DcsSections.Known)
@@ -64,6 +72,13 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         {
             root["namespace"] = Namespace;
         }
+    }
+
+    private static bool UsesTls(JsonObject? section)
+    {
+        var url = ValueParsers.Text(section?["proxy"]) ?? ValueParsers.Text(section?["url"]) ?? "";
+        return url.StartsWith("https:", StringComparison.OrdinalIgnoreCase)
+            || Truthy.Is(section?["cacert"]) || Truthy.Is(section?["cert"]);
     }
 
     private static (string Host, int? Port) Address(string text, string whole)

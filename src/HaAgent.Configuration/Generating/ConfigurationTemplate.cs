@@ -10,6 +10,7 @@ public static class ConfigurationTemplate
 {
     /// <param name="parameters">Of PostgreSQL, for a new cluster.</param>
     /// <param name="environment">Its <c>PATRONI_</c> and <c>HAAGENT_</c> variables are written into the result.</param>
+    /// <exception cref="ConfigurationException">A variable is invalid.</exception>
     public static JsonObject Create(string hostName, JsonObject parameters, IReadOnlyDictionary<string, string> environment)
     {
         var address = HostAddress.Find(hostName);
@@ -53,7 +54,7 @@ public static class ConfigurationTemplate
                 ["nostream"] = false,
             },
         };
-        MergePatch.Apply(root, EnvironmentOverlay.Read(environment).Patch);
+        ApplyEnvironment(root, environment);
         if (!Rules.DcsSections.Known.Any(name => root[name] is not null))
         {
             root["etcd3"] = new JsonObject { ["hosts"] = Placeholder.Text };
@@ -79,6 +80,22 @@ public static class ConfigurationTemplate
         postgresql["parameters"] = new JsonObject { ["password_encryption"] = "scram-sha-256" };
         postgresql["pg_hba"] = new JsonArray("host all all all scram-sha-256", $"host replication {replicator} all scram-sha-256");
         root["bootstrap"]!["dcs"]!["postgresql"]!["use_pg_rewind"] = true;
+    }
+
+    private static void ApplyEnvironment(JsonObject root, IReadOnlyDictionary<string, string> environment)
+    {
+        var overlay = EnvironmentOverlay.Read(environment);
+        Rules.LocalRules.ThrowFirst(overlay.Errors.Select(bad => bad.Error));
+        SettingTree.RefuseNul(overlay.Patch);
+        MergePatch.Apply(root, overlay.Patch);
+        foreach (var user in root["postgresql"]!["authentication"]!.AsObject().Select(pair => pair.Value!.AsObject()))
+        {
+            var hasReference = SecretFiles.Forms("password").Skip(1).Any(user.ContainsKey);
+            if (hasReference && ValueParsers.Text(user["password"]) == Placeholder.Text)
+            {
+                user.Remove("password");
+            }
+        }
     }
 
     /// <summary>Where Debian and Red Hat put the server's programs, which are not in <c>$PATH</c> there: the newest version.</summary>

@@ -48,7 +48,7 @@ internal static class EnvironmentNames
         ("CITUS", "GROUP") => VariableType.Integer,
         ("CITUS", "DATABASE") => VariableType.Text,
         ("CITUS", _) => null,
-        ("ETCD" or "ETCD3", "USERNAME" or "PASSWORD") => VariableType.Text,
+        ("ETCD" or "ETCD3", "USERNAME" or "PASSWORD" or "PASSWORD_FILE" or "PASSWORD_CREDENTIAL") => VariableType.Text,
         _ => Generic.TryGetValue(suffix, out var type) ? type : null,
     };
 
@@ -79,6 +79,13 @@ internal static class EnvironmentNames
         Add("CTL_", "ctl.", VariableType.Bool, "INSECURE");
         Add("CTL_", "ctl.", VariableType.Text, "CACERT CERTFILE KEYFILE KEYFILE_PASSWORD");
         Add("CTL_", "ctl.authentication.", VariableType.Text, "USERNAME PASSWORD");
+        foreach (var section in new[] { "restapi", "ctl" })
+        {
+            var prefix = section.ToUpperInvariant() + "_";
+            Add(prefix, section + ".", VariableType.Text, "KEYFILE_PASSWORD_FILE KEYFILE_PASSWORD_CREDENTIAL");
+            Add(prefix, section + ".authentication.", VariableType.Text, "PASSWORD_FILE PASSWORD_CREDENTIAL");
+        }
+
         Add("POSTGRESQL_", "postgresql.", VariableType.Text,
             "LISTEN CONNECT_ADDRESS PROXY_ADDRESS CONFIG_DIR DATA_DIR PGPASS BIN_DIR");
         Add("POSTGRESQL_BIN_", "postgresql.bin_name.", VariableType.Text,

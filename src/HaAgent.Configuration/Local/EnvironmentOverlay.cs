@@ -5,6 +5,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
 
+/// <summary>A variable that cannot be used.</summary>
+/// <param name="Section">The top-level section, or the user, that it is for; in lower case.</param>
+internal sealed record VariableError(string Section, ConfigurationException Error);
+
 /// <summary>
 /// What the environment says: a patch to lay over the files, and the names that only the agent may see.
 /// </summary>
@@ -12,9 +16,10 @@ namespace HaAgent.Configuration.Local;
 /// <param name="Inline">The text of <c>PATRONI_CONFIGURATION</c>; null when it is not set.</param>
 /// <param name="InlineName">The variable that held it.</param>
 /// <param name="Recognised">Names to keep from child processes.</param>
-/// <param name="Warnings">Values that could not be read.</param>
+/// <param name="Errors">Variables that are not in the patch, because their value or their name is invalid.</param>
 internal sealed record EnvironmentOverlay(
-    JsonObject Patch, string? Inline, string InlineName, ImmutableArray<string> Recognised, ImmutableArray<string> Warnings)
+    JsonObject Patch, string? Inline, string InlineName, ImmutableArray<string> Recognised,
+    ImmutableArray<VariableError> Errors)
 {
     private const string OwnPrefix = "HAAGENT_";
     private const string PeerPrefix = "PATRONI_";
@@ -26,7 +31,7 @@ internal sealed record EnvironmentOverlay(
     {
         var patch = new JsonObject();
         var recognised = ImmutableArray.CreateBuilder<string>();
-        var warnings = ImmutableArray.CreateBuilder<string>();
+        var errors = new List<VariableError>();
         string? inline = null;
         var inlineName = PeerPrefix + EnvironmentNames.WholeConfiguration;
 
@@ -40,21 +45,28 @@ internal sealed record EnvironmentOverlay(
             }
             else if (Target(variable) is { } target)
             {
-                Put(patch, target, variable, warnings);
+                Put(patch, target, variable, errors);
             }
             else
             {
-                handled = PutGeneric(patch, variable, warnings);
+                handled = PutGeneric(patch, variable, errors);
             }
 
             if (handled)
             {
                 recognised.Add(variable.FullName);
             }
+            else if (variable.Value.Length > 0 && VariableSpelling.Check(variable.Prefix, variable.Name) is { } typo)
+            {
+                errors.Add(typo);
+            }
         }
 
-        return new(patch, inline, inlineName, recognised.ToImmutable(), warnings.ToImmutable());
+        return new(patch, inline, inlineName, recognised.ToImmutable(), [.. errors]);
     }
+
+    /// <summary>The errors that count: without a file, inline YAML replaces all other variables.</summary>
+    public ImmutableArray<VariableError> ErrorsInEffect(bool hasFile) => hasFile || Inline is null ? Errors : [];
 
     private static IEnumerable<Variable> InOrderOfStrength(IReadOnlyDictionary<string, string> environment)
     {
@@ -81,16 +93,16 @@ internal sealed record EnvironmentOverlay(
         };
     }
 
-    private static void Put(JsonObject patch, VariableTarget target, Variable variable, ImmutableArray<string>.Builder warnings)
+    private static void Put(JsonObject patch, VariableTarget target, Variable variable, List<VariableError> errors)
     {
-        if (variable.Value.Length > 0 && Convert(variable, target.Type, warnings) is { } value)
+        var keys = target.Path.Split('.');
+        if (variable.Value.Length > 0 && TryConvert(variable, target.Type, keys[0], errors) is { } value)
         {
-            var keys = target.Path.Split('.');
             Section(patch, keys[..^1])[keys[^1]] = value;
         }
     }
 
-    private static bool PutGeneric(JsonObject patch, Variable variable, ImmutableArray<string>.Builder warnings)
+    private static bool PutGeneric(JsonObject patch, Variable variable, List<VariableError> errors)
     {
         var split = variable.Name.IndexOf('_', StringComparison.Ordinal);
         if (split <= 0)
@@ -104,8 +116,16 @@ internal sealed record EnvironmentOverlay(
             return false;
         }
 
+        // For a service named patroni-etcd, Kubernetes sets PATRONI_ETCD_PORT=tcp://ADDRESS:PORT in every pod.
+        if (type == VariableType.Integer && variable.Value.Contains("://", StringComparison.Ordinal))
+        {
+            return true;
+        }
+
         // Empty is stored here: it can take away what the file says.
-        var value = variable.Value.Length == 0 ? JsonValue.Create("") : Convert(variable, type, warnings);
+        var value = variable.Value.Length == 0
+            ? JsonValue.Create("")
+            : TryConvert(variable, type, section.ToLowerInvariant(), errors);
         if (value is not null)
         {
             Section(patch, [section.ToLowerInvariant()])[suffix.ToLowerInvariant()] = value;
@@ -129,44 +149,66 @@ internal sealed record EnvironmentOverlay(
         return root;
     }
 
-    private static JsonNode? Convert(
-        Variable variable, VariableType type, ImmutableArray<string>.Builder warnings) => type switch
-        {
-            VariableType.Integer => ValueParsers.Integer(variable.Value) is { } whole ? JsonValue.Create(whole) : null,
-            VariableType.Real => ValueParsers.Real(variable.Value) is { } real ? JsonNode.Parse(TextualForm.OfReal(real)) : null,
-            VariableType.Bool => ValueParsers.Bool(variable.Value) is { } flag ? JsonValue.Create(flag) : null,
-            VariableType.List => List(variable, warnings),
-            VariableType.Map => Parsed<JsonObject>(
-                variable, variable.Value.StartsWith('{') ? variable.Value : "{" + variable.Value + "}", "dict", warnings),
-            VariableType.LogFormat => variable.Value.Contains("%(", StringComparison.Ordinal)
-                ? JsonValue.Create(variable.Value)
-                : List(variable, warnings),
-            _ => JsonValue.Create(variable.Value),
-        };
-
-    private static JsonArray? List(Variable variable, ImmutableArray<string>.Builder warnings)
-    {
-        var isYaml = variable.Value.StartsWith('-') || variable.Value.Contains('[', StringComparison.Ordinal);
-        return Parsed<JsonArray>(variable, isYaml ? variable.Value : "[" + variable.Value + "]", "list", warnings);
-    }
-
-    private static T? Parsed<T>(Variable variable, string yaml, string what, ImmutableArray<string>.Builder warnings)
-        where T : JsonNode
+    private static JsonNode? TryConvert(
+        Variable variable, VariableType type, string section, List<VariableError> errors)
     {
         try
         {
-            return Yaml11.Parse(yaml, variable.FullName) as T;
+            // The runtime has replaced invalid UTF-8 with U+FFFD.
+            if (variable.Value.Contains('\ufffd', StringComparison.Ordinal))
+            {
+                throw new ConfigurationException(variable.FullName, null, "is not UTF-8 text. Use that encoding.");
+            }
+
+            return Convert(variable, type) ?? throw new ConfigurationException(
+                variable.FullName, variable.Value, $"must be {Expected(type)}. Correct or unset the variable.");
         }
-        catch (ConfigurationException malformed)
+        catch (ConfigurationException error)
         {
-            warnings.Add($"Exception when parsing {what} from {variable.FullName}: {malformed.Message} The variable "
-                + "is ignored.");
+            errors.Add(new(section, error));
             return null;
         }
+    }
+
+    private static string Expected(VariableType type) => type switch
+    {
+        VariableType.Integer => "an integer",
+        VariableType.Real => "a number",
+        VariableType.Bool => "true or false",
+        VariableType.Map => "a map, such as \"a: 1, b: 2\"",
+        _ => "a list, such as \"a, b\"",
+    };
+
+    /// <returns>Null if the value is not of this type.</returns>
+    /// <exception cref="ConfigurationException">A list or a map is malformed YAML.</exception>
+    private static JsonNode? Convert(Variable variable, VariableType type) => type switch
+    {
+        VariableType.Integer => ValueParsers.Integer(variable.Value) is { } whole ? JsonValue.Create(whole) : null,
+        VariableType.Real =>
+            ValueParsers.Real(variable.Value) is { } real ? JsonNode.Parse(TextualForm.OfReal(real)) : null,
+        VariableType.Bool => ValueParsers.Bool(variable.Value) is { } flag ? JsonValue.Create(flag) : null,
+        VariableType.List => List(variable),
+        VariableType.Map => Map(variable),
+        VariableType.LogFormat when !variable.Value.Contains("%(", StringComparison.Ordinal) => List(variable),
+        _ => JsonValue.Create(variable.Value),
+    };
+
+    private static JsonArray? List(Variable variable)
+    {
+        var isYaml = variable.Value.StartsWith('-') || variable.Value.Contains('[', StringComparison.Ordinal);
+        return Yaml11.Parse(isYaml ? variable.Value : "[" + variable.Value + "]", variable.FullName) as JsonArray;
+    }
+
+    private static JsonObject? Map(Variable variable)
+    {
+        var yaml = variable.Value.StartsWith('{') ? variable.Value : "{" + variable.Value + "}";
+        return Yaml11.Parse(yaml, variable.FullName) as JsonObject;
     }
 
     private sealed record Variable(string FullName, string Name, string Value)
     {
         public bool IsOwn => FullName.StartsWith(OwnPrefix, StringComparison.Ordinal);
+
+        public string Prefix => IsOwn ? OwnPrefix : PeerPrefix;
     }
 }

@@ -30,6 +30,11 @@ public sealed class LocalConfiguration
     /// <summary>The whole tree. Shared: read it, never change it.</summary>
     public JsonObject Root { get; }
 
+    /// <summary>Like <see cref="Root"/>, but with the names of password files in place of their contents.</summary>
+    internal JsonObject AsWritten { get; private init; } = [];
+
+    private bool HasFile { get; init; }
+
     /// <summary>
     /// Environment variables that were understood: to be removed from the environment of every child process.
     /// </summary>
@@ -86,14 +91,20 @@ public sealed class LocalConfiguration
     public static LocalConfiguration Load(string? path, IReadOnlyDictionary<string, string> environment)
     {
         var overlay = EnvironmentOverlay.Read(environment);
-        var warnings = overlay.Warnings;
+        var warnings = new List<string>();
         var pathExists = path is not null && ConfigurationFiles.Exists(path);
+        if (overlay.ErrorsInEffect(pathExists) is [var first, ..])
+        {
+            throw first.Error;
+        }
+
         if (path is not null && !pathExists)
         {
-            warnings = warnings.Add($"'{path}' does not exist; the configuration comes from the environment alone.");
+            warnings.Add($"'{path}' does not exist; the configuration comes from the environment alone.");
         }
 
         var root = Layered(pathExists ? path : null, overlay);
+        SettingTree.RefuseNul(root);
         LegacyForms.Apply(root);
         if (root.Count == 0)
         {
@@ -113,14 +124,25 @@ public sealed class LocalConfiguration
             throw new ConfigurationException($"Node 'name' can't be set to '{SyncNames.Placeholder}'");
         }
 
-        return new LocalConfiguration(path, environment, root, overlay.Recognised, warnings);
+        var resolved = SecretFiles.Resolve(root, SecretFiles.AgentSecrets(), environment, warnings);
+        return new LocalConfiguration(path, environment, resolved, overlay.Recognised, [.. warnings])
+        {
+            AsWritten = root,
+            HasFile = pathExists,
+        };
     }
 
-    /// <summary>Reads the files again, with the environment as captured at start.</summary>
+    /// <summary>Reads the files and the password files again, with the environment as captured at start.</summary>
     /// <returns>Null when nothing has changed, by textual form.</returns>
     /// <exception cref="ConfigurationException">Malformed: log it and keep the old one.</exception>
     public LocalConfiguration? Reload()
     {
+        // The environment alone may be a valid configuration, but one without the file's security settings.
+        if (HasFile && !ConfigurationFiles.Exists(_path!))
+        {
+            throw new ConfigurationException($"'{_path}' no longer exists, or this user cannot access it. Restore it.");
+        }
+
         var fresh = Load(_path, _environment);
         return TextualForm.SameLeaves(fresh.Root, Root) ? null : fresh;
     }
@@ -135,8 +157,29 @@ public sealed class LocalConfiguration
             return root;
         }
 
-        return overlay.Inline is { } inline
-            ? ConfigurationFiles.AsMap(Yaml11.Parse(inline, overlay.InlineName), overlay.InlineName)
-            : overlay.Patch;
+        if (overlay.Inline is not { } text)
+        {
+            return overlay.Patch;
+        }
+
+        var inline = ConfigurationFiles.AsMap(Yaml11.Parse(text, overlay.InlineName), overlay.InlineName);
+        RefuseHiddenTls(overlay, inline);
+        return inline;
+    }
+
+    /// <summary>Inline YAML replaces all other variables. That must not turn off TLS or verification.</summary>
+    private static void RefuseHiddenTls(EnvironmentOverlay overlay, JsonObject inline)
+    {
+        string[] settings =
+        [
+            "etcd.protocol", "etcd.cacert", "etcd3.protocol", "etcd3.cacert", "ctl.cacert",
+            .. Credentials.Users.Select(user => $"postgresql.authentication.{user}.sslmode"),
+        ];
+        var hidden = settings.Where(setting => Truthy.Is(SettingTree.At(overlay.Patch, setting)));
+        if (hidden.FirstOrDefault(setting => SettingTree.At(inline, setting) is null) is { } lost)
+        {
+            throw new ConfigurationException(lost, null,
+                $"its environment variable has no effect while {overlay.InlineName} is set. Move the setting there.");
+        }
     }
 }

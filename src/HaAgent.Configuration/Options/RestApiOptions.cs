@@ -59,7 +59,7 @@ public sealed record RestApiOptions
 
         var (host, port) = ValueParsers.HostAndPort(listen, defaultPort: null) ?? throw ConfigurationException.WithText(
             "restapi.listen", listen, "Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got "
-                + $"\"{listen}\"");
+                + $"\"{ConfigurationException.Printable(listen)}\"");
         var credentials = RestAccessReader.Credentials(section);
         SecurityKeys.Check(root);
 

@@ -13,7 +13,10 @@ namespace HaAgent.Configuration.Rules;
 /// <summary>
 /// <c>--validate-config</c>: every problem at once, one line each. It starts nothing and changes nothing.
 /// </summary>
-/// <remarks>Line: <c>&lt;path&gt; &lt;value&gt; &lt;problem&gt;</c>. Unknown keys are not looked at.</remarks>
+/// <remarks>
+/// Line: <c>&lt;path&gt; &lt;value&gt; &lt;problem&gt;</c>. Unknown keys are ignored, except misspelled security
+/// settings.
+/// </remarks>
 public static class ConfigurationValidator
 {
     private static readonly (string Name, long Smallest, long Largest)[] ControlledRanges =
@@ -41,6 +44,11 @@ public static class ConfigurationValidator
         Watchdog(validation);
         Tags(validation);
         FolderRules.Check(validation);
+        foreach (var error in LocalRules.AgentErrors(configuration.Root))
+        {
+            validation.AddUnlessReported(error);
+        }
+
         TlsFiles(validation);
         foreach (var refusal in AgentOptionsRules.Check(configuration.Root).Refusals)
         {
@@ -74,7 +82,7 @@ public static class ConfigurationValidator
     }
 
     /// <summary>The option <c>-p</c>: what the files and the environment come to.</summary>
-    public static string Print(LocalConfiguration configuration) => Yaml11Writer.Block(configuration.Root);
+    public static string Print(LocalConfiguration configuration) => Yaml11Writer.Block(configuration.AsWritten);
 
     private static void Global(Validation v)
     {

@@ -29,6 +29,7 @@ public static class StartupCheck
             throw findings.Refusals[0];
         }
 
+        LocalRules.ThrowFirst(LocalRules.AgentErrors(root));
         var restapi = RestApiOptions.Read(root);
         var log = LogOptions.Read(root);
         Require(root, "postgresql.data_dir", "Give the path of PostgreSQL's data directory.");
@@ -41,6 +42,7 @@ public static class StartupCheck
             notices.AddRange(source);
         }
 
+        notices.AddRange(SecurityRules.Notices(root));
         await StoreAsync(root, notices, stop);
         try
         {
@@ -62,7 +64,7 @@ public static class StartupCheck
         var node = Node(root, path);
         if (node is JsonObject or JsonArray)
         {
-            throw new ConfigurationException(path, TextualForm.Of(node), "expected a text. " + remedy);
+            throw new ConfigurationException(path, SettingTree.Show(path, node), "expected a text. " + remedy);
         }
 
         if (string.IsNullOrWhiteSpace(ValueParsers.Text(node)))
@@ -196,7 +198,8 @@ public static class StartupCheck
     }
 
     private static string NoSuchHost(string host) =>
-        $"the host {host} does not exist: its name cannot be resolved. Correct it, or add it to DNS or /etc/hosts.";
+        $"the host {ConfigurationException.Printable(host)} does not exist: its name cannot be resolved. "
+        + "Correct it, or add it to DNS or /etc/hosts.";
 
     /// <summary>A server may be running here: then the agent must come up and look after it, whatever the name servers say.</summary>
     private static bool ServerMayRun(JsonObject root) =>

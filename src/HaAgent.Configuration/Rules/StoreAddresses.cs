@@ -28,6 +28,7 @@ internal static class StoreAddresses
         }
 
         return [.. hosts.Select(text => ValueParsers.HostAndPort(text, port) is { Host.Length: > 0 } address
+            && !address.Host.Contains('@', StringComparison.Ordinal)
             ? address
             : throw new ConfigurationException(path, text, "expected <HOST>:<PORT> with a port from 1 to 65535."))];
     }

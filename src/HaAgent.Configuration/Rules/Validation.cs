@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
@@ -26,7 +27,7 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
     /// <param name="node">Its value; null for a missing key, which leaves two spaces.</param>
     /// <param name="problem">Text of the contract.</param>
     public void Add(string path, JsonNode? node, string problem) =>
-        _lines.Add($"{path} {(node is null ? "" : TextualForm.Of(node))} {problem}");
+        _lines.Add($"{path} {(node is null ? "" : SettingTree.Show(path, node))} {problem}");
 
     /// <summary>A mistake that a start would name, unless a line about the same setting is there already.</summary>
     public void AddUnlessReported(ConfigurationException mistake)
@@ -161,7 +162,7 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
         }
 
         if (ValueParsers.HostAndPort(text, defaultPort) is not ({ Length: > 0 } host, _)
-            || host.Contains(',', StringComparison.Ordinal))
+            || host.AsSpan().ContainsAny(',', '@'))
         {
             Add(path, At(path), "didn't pass validation: contains a wrong value");
         }
@@ -214,7 +215,8 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
     public async Task ReachableAsync(string path, JsonNode? node, int defaultPort)
     {
         var text = ValueParsers.Text(node);
-        if (ValueParsers.HostAndPort(text, defaultPort) is not ({ Length: > 0 } host, var port))
+        if (ValueParsers.HostAndPort(text, defaultPort) is not ({ Length: > 0 } host, var port)
+            || host.Contains('@', StringComparison.Ordinal))
         {
             Add(path, node, "didn't pass validation: contains a wrong value");
         }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using HaAgent.Configuration.Local;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tls;
@@ -11,6 +12,7 @@ public sealed record KeyedCertificate(X509Certificate2 Certificate, X509Certific
 public static class PemFiles
 {
     private const string EncryptedKey = "-----BEGIN ENCRYPTED PRIVATE KEY-----";
+    private const long MaxBytes = 16 << 20;
 
     /// <param name="section">Holds <c>certfile</c>, <c>keyfile</c> and <c>keyfile_password</c>.</param>
     /// <param name="keyFile">Null: the key is in the certificate's file.</param>
@@ -74,6 +76,12 @@ public static class PemFiles
     {
         try
         {
+            // Reading a FIFO or a device might never end.
+            if (File.Exists(path) && (!UnixFile.IsRegular(path) || new FileInfo(path).Length > MaxBytes))
+            {
+                throw new ConfigurationException(setting, path, "is not a regular file of at most 16 MB.");
+            }
+
             return File.ReadAllText(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)

@@ -9,7 +9,7 @@ public sealed class ConfigurationException : Exception
     /// <param name="value">What it holds, as text; null when missing or secret.</param>
     /// <param name="remedy">A sentence that tells what to do.</param>
     public ConfigurationException(string setting, string? value, string remedy)
-        : base(value is null ? $"{setting}: {remedy}" : $"{setting} = '{value}': {remedy}")
+        : base(Printable(setting) + (value is null ? $": {remedy}" : $" = '{Printable(value)}': {remedy}"))
     {
         Setting = setting;
         Value = value;
@@ -33,4 +33,32 @@ public sealed class ConfigurationException : Exception
 
     /// <summary>For errors whose text is contract and whose setting is known.</summary>
     public static ConfigurationException WithText(string setting, string? value, string text) => new(setting, value, text, true);
+
+    /// <summary>
+    /// A value for a message: on one line, cut after 300 characters, and without the <c>user:password</c> of an address
+    /// or what follows <c>password:</c> or <c>password=</c>.
+    /// </summary>
+    public static string Printable(string value)
+    {
+        const int MaxLength = 300;
+        var masked = MaskAfterPassword(MaskUserInfo(value));
+        var shown = masked.Length > MaxLength ? masked[..MaxLength] + "..." : masked;
+        return string.Concat(shown.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : c.ToString()));
+    }
+
+    private static string MaskAfterPassword(string value)
+    {
+        var key = value.IndexOf("password", StringComparison.OrdinalIgnoreCase);
+        var separator = key < 0 ? -1 : value.IndexOfAny([':', '='], key);
+        return separator < 0 ? value : value[..(separator + 1)] + "***";
+    }
+
+    private static string MaskUserInfo(string value)
+    {
+        var at = value.LastIndexOf('@');
+        var scheme = at < 0 ? -1 : value.IndexOf("://", 0, at, StringComparison.Ordinal);
+        var start = scheme < 0 ? 0 : scheme + "://".Length;
+        var hasPassword = at > start && value.AsSpan(start, at - start).Contains(':');
+        return hasPassword ? $"{value[..start]}***{value[at..]}" : value;
+    }
 }

@@ -161,7 +161,8 @@ internal sealed class RoleChange : IAsyncDisposable
             case ApiAnswer.Silent silent:
                 // The member already works on it. A second request through the store could undo the result of the first.
                 throw new CtlException($"{Capitalized} result unknown, {member.Name} gave {silent.Why}: see the list command.");
-            case ApiAnswer.Unreachable:
+            case ApiAnswer.Unreachable(var why):
+                Ctl.Log.Warning($"Member {member.Name} is not accessible: {why}");
                 await FallBackAsync(leader, candidate, at, stop).ConfigureAwait(false);
                 break;
         }

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
@@ -39,6 +40,9 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         MaxResponseContentBufferSize = 4 << 20,
     };
 
+    /// <summary>Read by the first request that needs them.</summary>
+    public Lazy<BasicCredentials?> Credentials { get; init; } = new(settings.Authentication);
+
     /// <param name="endpoint">Takes the place of the path in the member's <c>api_url</c>, e.g. <c>config</c>.</param>
     /// <param name="patience">How long the member may work on it.</param>
     public async Task<ApiAnswer> SendAsync(
@@ -51,6 +55,12 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
                 : $"{member.Name} has published an api_url that is not a URL: {member.ApiUrl}");
         }
 
+        if (CredentialsFor(method) is not null && !settings.MaySendCredentialsTo(url))
+        {
+            return new ApiAnswer.Unreachable($"{url.Authority} does not use TLS, so the password is not sent there. "
+                + "Set restapi.certfile on that member, or use --insecure");
+        }
+
         using var deadline = new CancellationTokenSource(patience, clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
@@ -59,7 +69,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         }
         catch (Exception failure) when (failure is SocketException or HttpRequestException)
         {
-            return new ApiAnswer.Unreachable(PrintableText.Escape(Reason(failure)));
+            return new ApiAnswer.Unreachable(PrintableText.Escape(Reason(failure)) + TlsAdvice(failure));
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested && !stop.IsCancellationRequested)
         {
@@ -89,7 +99,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     {
         var request = new HttpRequestMessage(method, url);
         request.Headers.UserAgent.Add(new("haagentctl", ProductVersion.Own));
-        if (settings.Authentication is { } who)
+        if (CredentialsFor(method) is { } who)
         {
             request.Headers.TryAddWithoutValidation("Authorization", who.ToHeader());
         }
@@ -102,6 +112,9 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         return request;
     }
 
+    private BasicCredentials? CredentialsFor(HttpMethod method) =>
+        CtlOptions.NeedsCredentials(method) ? Credentials.Value : null;
+
     private static Uri? Url(Member member, string endpoint) =>
         Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var published) && published.Scheme is "http" or "https"
             ? new UriBuilder(published.Scheme, published.Host, published.Port, endpoint).Uri
@@ -111,6 +124,10 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         failure.InnerException is { } cause && !failure.Message.Contains(cause.Message, StringComparison.Ordinal)
             ? $"{failure.Message} {cause.Message}"
             : failure.Message;
+
+    private static string TlsAdvice(Exception failure) => failure.InnerException is AuthenticationException
+        ? " (ctl.cacert must hold the CA that signs the member's certificate, which must name the host of its api_url)"
+        : "";
 
     private static SocketsHttpHandler Handler(CtlOptions settings) => new()
     {

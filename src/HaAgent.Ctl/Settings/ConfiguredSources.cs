@@ -17,12 +17,13 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
             log.Warning(warning);
         }
 
-        return CtlSettings.From(configuration.Root, options.Insecure);
+        return CtlSettings.From(configuration.Root, options.Insecure) with { Environment = environment };
     }
 
     public IClusterStore Open(CtlSettings settings, string scope)
     {
-        var (name, section) = DcsSections.Choose(settings.Configuration);
+        var (name, _) = DcsSections.Choose(settings.Configuration);
+        var section = settings.WithSecret($"{name}.password")[name]!.AsObject();
         var options = EtcdOptions.Read(
             section, scope, ValueParsers.Text(settings.Configuration["namespace"]), memberName: "", sectionName: name);
         return new EtcdClusterStore(options, clock);

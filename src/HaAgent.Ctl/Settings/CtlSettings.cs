@@ -1,17 +1,25 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Settings;
 
 /// <summary>The parts of the configuration that the client uses.</summary>
+/// <remarks>
+/// A password file is read only when a request needs it, because the operator may be allowed to read only some of them.
+/// </remarks>
 internal sealed record CtlSettings
 {
     /// <summary>The whole configuration: the store's section and the namespace are read from it.</summary>
     public required JsonObject Configuration { get; init; }
 
-    /// <summary>How members' REST servers are spoken to.</summary>
-    public required CtlOptions Rest { get; init; }
+    /// <summary>The option <c>-k</c>.</summary>
+    public bool Insecure { get; init; }
+
+    /// <summary>For the location of systemd credentials.</summary>
+    public IReadOnlyDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
 
     /// <summary>The cluster meant when none is named; null when not set.</summary>
     public string? Scope { get; init; }
@@ -22,9 +30,26 @@ internal sealed record CtlSettings
     public static CtlSettings From(JsonObject configuration, bool insecure) => new()
     {
         Configuration = configuration,
-        Rest = CtlOptions.Read(configuration, insecure),
+        Insecure = insecure,
         Scope = ValueParsers.Text(configuration["scope"]) is { Length: > 0 } scope ? scope : null,
         HasCitus = configuration["citus"] is JsonObject citus
             && ValueParsers.Integer(citus["group"]) is not null && ValueParsers.Text(citus["database"]) is { Length: > 0 },
     };
+
+    /// <summary>The TLS settings for the members' REST APIs, without credentials.</summary>
+    /// <exception cref="ConfigurationException">They are incomplete, or a password file cannot be read.</exception>
+    public CtlOptions ReadTls() => CtlOptions.ReadTls(WithSecret("ctl.keyfile_password"), Insecure);
+
+    /// <summary>The credentials for the members' REST APIs; null if there are none.</summary>
+    /// <exception cref="ConfigurationException">They are incomplete, or a password file cannot be read.</exception>
+    public BasicCredentials? ReadCredentials()
+    {
+        var ctl = Configuration["ctl"] as JsonObject;
+        var section = Truthy.Is(ctl?["authentication"]) || Truthy.Is(ctl?["auth"]) ? "ctl" : "restapi";
+        return CtlOptions.ReadCredentials(WithSecret($"{section}.authentication.password"));
+    }
+
+    /// <summary>A copy of the configuration in which this one secret has been read from its file.</summary>
+    /// <exception cref="ConfigurationException">The file cannot be read.</exception>
+    public JsonObject WithSecret(string setting) => SecretFiles.Resolve(Configuration, [setting], Environment);
 }

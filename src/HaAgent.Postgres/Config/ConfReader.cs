@@ -18,6 +18,7 @@ internal sealed record ConfSetting(string Name, string Value, string File, int L
 /// </remarks>
 internal static partial class ConfReader
 {
+    private const long MaxBytes = 64 << 20;
     private const int Deepest = 10;
 
     /// <summary>All settings in the order in which they count: the last of a name is in force. Includes are among them.</summary>
@@ -64,7 +65,14 @@ internal static partial class ConfReader
             return;
         }
 
-        foreach (var setting in Parse(path, File.ReadAllText(path)))
+        // FIFOs and devices have length zero, and reading them might never end.
+        var length = new FileInfo(UnixFile.Canonical(path) ?? path).Length;
+        if (length > MaxBytes)
+        {
+            throw new IOException($"{path} is larger than 64 MB, so it is not a configuration file");
+        }
+
+        foreach (var setting in Parse(path, length == 0 ? "" : File.ReadAllText(path)))
         {
             found.Add(setting);
             foreach (var included in Included(setting))

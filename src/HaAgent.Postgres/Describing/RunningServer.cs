@@ -74,7 +74,8 @@ public sealed record RunningServer(
         }
 
         var portText = connection.GetValueOrDefault("port") ?? "5432";
-        if (!int.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port))
+        if (!int.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            || port is < 1 or > 65535)
         {
             throw new ConfigurationException("Failed to parse DSN string");
         }

@@ -63,7 +63,8 @@ internal static class GenerateCommand
 
         if (!connection.ContainsKey("password"))
         {
-            var configured = ValueParsers.Text(superuser["password"]);
+            var resolved = SecretFiles.Resolve(authentication, ["superuser.password"], environment);
+            var configured = ValueParsers.Text(resolved["superuser"]?["password"]);
             if ((configured == Placeholder.Text ? PasswordPrompt.Ask() : configured) is { Length: > 0 } password)
             {
                 connection["password"] = password;
@@ -75,6 +76,12 @@ internal static class GenerateCommand
         if (server.Scope is { } scope)
         {
             root["scope"] = scope;
+        }
+
+        // The password stays in its file.
+        if (!superuser.ContainsKey("password"))
+        {
+            connection.Remove("password");
         }
 
         foreach (var (key, value) in connection.Where(pair => pair.Key is not ("host" or "port" or "dbname")))
@@ -113,7 +120,7 @@ internal static class GenerateCommand
             File.SetUnixFileMode(file.SafeFileHandle, OwnerOnly);
             file.Write(Encoding.UTF8.GetBytes(text));
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new ConfigurationException($"{path} could not be written: {e.Message}");
         }

@@ -31,7 +31,7 @@ internal static class StartRehearsal
         if (DcsSections.Find(local.Root) is var (name, _))
         {
             ReadAll(local.Root, root => EtcdOptions.Read(
-                (JsonObject)root[name]!, local.Scope, local.Namespace, local.Name.Value, name), mistakes);
+                root[name] as JsonObject ?? [], local.Scope, local.Namespace, local.Name.Value, name), mistakes);
         }
 
         ReadAll(local.Root, AgentOptions.ReadGuard, mistakes);

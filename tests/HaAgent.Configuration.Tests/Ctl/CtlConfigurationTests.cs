@@ -67,7 +67,33 @@ public sealed class The_command_lines_configuration : IDisposable
     {
         var path = _folder.File("x.yml", "namespace: a\netcd3: {hosts: [x], cacert: /c, password: p, protocol: https}\nconsul: {host: y}\n");
         var root = CtlConfiguration.Load(path, Env.Empty, "etcd3://[::1]:2380/ns").Root;
-        Assert.Equal("""{"namespace":"ns","etcd3":{"cacert":"/c","password":"p","host":"[::1]:2380"}}""", root.ToJsonString());
+        Assert.Equal("""{"namespace":"ns","etcd3":{"protocol":"https","cacert":"/c","password":"p","host":"[::1]:2380"}}""", root.ToJsonString());
+    }
+
+    [Fact]
+    public void KeepsTls_WhenTheUrlReplacesAnHttpsUrl()
+    {
+        var path = _folder.File("x.yml", "etcd3: {url: 'https://x', username: u, password_file: /p}\n");
+        var section = CtlConfiguration.Load(path, Env.Empty, "etcd3://y").DcsSection().Section;
+        Assert.Equal(("https", "/p"), ((string?)section["protocol"], (string?)section["password_file"]));
+    }
+
+    [Theory]
+    [InlineData("etcd3: {host: x, protocl: https}", "etcd3.protocl")]
+    [InlineData("ctl: {ca_cert: /c}", "ctl.ca_cert")]
+    [InlineData("ctl: [insecure]", "ctl")]
+    [InlineData("scope: \"a\\0\"", "scope")]
+    public void RefusesAnInvalidSetting(string yaml, string setting) => Assert.Equal(
+        setting,
+        Assert.Throws<ConfigurationException>(() => CtlConfiguration.Load(_folder.File("x.yml", yaml), Env.Empty))
+            .Setting);
+
+    [Fact]
+    public void IgnoresErrors_InTheSettingsOfTheAgent()
+    {
+        var path = _folder.File("x.yml", "postgresql: {parameters: [a]}\n");
+        Assert.Single(CtlConfiguration.Load(path, Env.Of(("PATRONI_LOG_FILE_NUM", "x"))).Warnings);
+        Assert.Throws<ConfigurationException>(() => CtlConfiguration.Load(path, Env.Of(("PATRONI_CTL_INSECURE", "x"))));
     }
 
     [Fact]

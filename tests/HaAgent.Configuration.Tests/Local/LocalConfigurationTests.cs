@@ -209,7 +209,7 @@ public class The_environment
     {
         var overlay = EnvironmentOverlay.Read(Env.Of(("PATRONI_ETCD3_HOSTS", "[a, b"), ("PATRONI_NAME", "n")));
         Assert.Equal("""{"name":"n"}""", overlay.Patch.ToJsonString());
-        Assert.StartsWith("Exception when parsing list from PATRONI_ETCD3_HOSTS", Assert.Single(overlay.Warnings), StringComparison.Ordinal);
+        Assert.StartsWith("PATRONI_ETCD3_HOSTS, line ", Assert.Single(overlay.Errors).Error.Message, StringComparison.Ordinal);
     }
 
     [Theory]

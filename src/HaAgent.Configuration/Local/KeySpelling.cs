@@ -1,0 +1,78 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>Recognizes unknown keys that were meant as a security setting.</summary>
+/// <remarks>
+/// Patroni ignores unknown keys, and real files have some, so they cannot all be refused. But ignoring
+/// <c>cacrt</c> or <c>ssl_mode</c> would silently turn off verification.
+/// </remarks>
+internal static class KeySpelling
+{
+    private const int ShortestNameWithTwoTypos = 8;
+
+    private static readonly string[] SecurityWords =
+        ["ssl", "tls", "cert", "cafile", "capath", "passw", "verify", "secure", "auth", "scheme"];
+
+    /// <summary>Patroni or libpq know these, and ignoring them weakens nothing.</summary>
+    private static readonly string[] Harmless = ["sslcompression", "sslsni"];
+
+    /// <summary>The known key that <paramref name="key"/> is a misspelling of; null if there is none.</summary>
+    public static string? Correct(string key, IEnumerable<string> known)
+    {
+        var given = Normalize(NameIn(key));
+        return known.Where(name => IsNear(given, Normalize(name))).MinBy(name => Distance(given, Normalize(name)));
+    }
+
+    /// <summary>Whether ignoring this key of a section with security settings could weaken security.</summary>
+    public static bool IsSuspicious(string key, JsonNode? value, string[] known)
+    {
+        var hasValue = Truthy.Is(value) || NameIn(key) != key;
+        return hasValue && !known.Contains(key) && (Correct(key, known) is not null || SoundsLikeSecurity(key));
+    }
+
+    public static bool SoundsLikeSecurity(string key)
+    {
+        var name = Normalize(NameIn(key));
+        return !Harmless.Contains(name) && SecurityWords.Any(word => name.Contains(word, StringComparison.Ordinal));
+    }
+
+    /// <summary>The key without a value that has become part of it, as in <c>{password:secret}</c>.</summary>
+    public static string NameIn(string key) => key.Split([':', '='], 2)[0];
+
+    private static string Normalize(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant();
+
+    private static bool IsNear(string given, string known)
+    {
+        var typos = known.Length < ShortestNameWithTwoTypos ? 1 : 2;
+        return Math.Abs(given.Length - known.Length) <= typos && Distance(given, known) <= typos;
+    }
+
+    /// <summary>The Damerau-Levenshtein distance (optimal string alignment).</summary>
+    private static int Distance(string a, string b)
+    {
+        var cost = Enumerable.Range(0, a.Length + 1).Select(_ => new int[b.Length + 1]).ToArray();
+        for (var i = 0; i <= a.Length; i++)
+        {
+            for (var j = 0; j <= b.Length; j++)
+            {
+                if (i == 0 || j == 0)
+                {
+                    cost[i][j] = i + j;
+                    continue;
+                }
+
+                var substitution = cost[i - 1][j - 1] + (a[i - 1] == b[j - 1] ? 0 : 1);
+                cost[i][j] = Math.Min(substitution, Math.Min(cost[i - 1][j], cost[i][j - 1]) + 1);
+                var isSwap = i > 1 && j > 1 && (a[i - 1], a[i - 2]) == (b[j - 2], b[j - 1]);
+                if (isSwap)
+                {
+                    cost[i][j] = Math.Min(cost[i][j], cost[i - 2][j - 2] + 1);
+                }
+            }
+        }
+
+        return cost[a.Length][b.Length];
+    }
+}

@@ -1,0 +1,157 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>
+/// Passwords that are kept outside the configuration. In place of a secret <c>KEY</c>, <c>KEY_file</c> names a file
+/// and <c>KEY_credential</c> a systemd credential.
+/// </summary>
+/// <remarks>See docs/security.md and systemd.exec(5), "Credentials".</remarks>
+public static class SecretFiles
+{
+    private const string FileSuffix = "_file";
+    private const string CredentialSuffix = "_credential";
+    private const string CredentialsVariable = "CREDENTIALS_DIRECTORY";
+
+    /// <summary>The credentials of the packaged unit, for commands that an operator runs beside the service.</summary>
+    private const string ServiceCredentials = "/run/credentials/haagent.service";
+
+    private const int MaxBytes = 4096;
+
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
+
+    /// <summary>The three keys by which a secret can be given.</summary>
+    internal static string[] Forms(string key) => [key, key + FileSuffix, key + CredentialSuffix];
+
+    /// <summary>Returns a copy of the configuration in which the given secrets are ordinary settings.</summary>
+    /// <param name="settings">Paths such as <c>etcd3.password</c>. The files of other secrets are not opened.</param>
+    /// <param name="warnings">Receives a line for each file that all users can read.</param>
+    /// <exception cref="ConfigurationException">
+    /// A secret is given twice, or its file is missing, unreadable, empty or not a single line.
+    /// </exception>
+    public static JsonObject Resolve(
+        JsonObject root,
+        IEnumerable<string> settings,
+        IReadOnlyDictionary<string, string> environment,
+        ICollection<string>? warnings = null)
+    {
+        var resolved = root.DeepClone().AsObject();
+        foreach (var setting in settings)
+        {
+            var dot = setting.LastIndexOf('.');
+            if (SettingTree.At(resolved, setting[..dot]) is JsonObject section)
+            {
+                ResolveOne(section, setting[..dot], setting[(dot + 1)..], environment, warnings);
+            }
+        }
+
+        return resolved;
+    }
+
+    /// <summary>The paths of all secrets that the agent uses.</summary>
+    internal static IEnumerable<string> AgentSecrets()
+    {
+        foreach (var user in Credentials.Users)
+        {
+            yield return $"postgresql.authentication.{user}.password";
+            yield return $"postgresql.authentication.{user}.sslpassword";
+        }
+
+        foreach (var section in (string[])["restapi", "ctl"])
+        {
+            yield return $"{section}.authentication.password";
+            yield return $"{section}.keyfile_password";
+        }
+
+        yield return "etcd.password";
+        yield return "etcd3.password";
+    }
+
+    private static void ResolveOne(
+        JsonObject section,
+        string sectionPath,
+        string key,
+        IReadOnlyDictionary<string, string> environment,
+        ICollection<string>? warnings)
+    {
+        var given = Forms(key).Where(form => section[form] is { } value && ValueParsers.Text(value) != "").ToList();
+        if (given.Count > 1)
+        {
+            throw new ConfigurationException($"{sectionPath}.{given[1]}", null,
+                $"{given[0]} is set too, in the file or in the environment. Remove one of them.");
+        }
+
+        if (given is [var reference] && reference != key)
+        {
+            var setting = $"{sectionPath}.{reference}";
+            var text = ValueParsers.Text(section[reference]) ?? throw new ConfigurationException(
+                setting, SettingTree.TypeOf(section[reference]!), "must be a string.");
+            var path = reference == key + FileSuffix ? text : CredentialPath(setting, text, environment);
+            section[key] = Read(setting, path);
+            if (UnixFile.IsReadableByAll(path))
+            {
+                warnings?.Add($"{setting} = '{path}': all users may read this file. Run chmod o-r on it.");
+            }
+        }
+
+        section.Remove(key + FileSuffix);
+        section.Remove(key + CredentialSuffix);
+    }
+
+    private static string CredentialPath(string setting, string name, IReadOnlyDictionary<string, string> environment)
+    {
+        if (name.Contains('/', StringComparison.Ordinal))
+        {
+            throw new ConfigurationException(setting, name, "must be the name of a systemd credential, not a path.");
+        }
+
+        var directory = environment.GetValueOrDefault(CredentialsVariable);
+        var path = Path.Join(string.IsNullOrEmpty(directory) ? ServiceCredentials : directory, name);
+        return File.Exists(path) ? path : throw new ConfigurationException(setting, name,
+            $"{path} does not exist, or this user cannot access it. Add LoadCredential={name} to the unit. "
+            + $"Outside of systemd, set {CredentialsVariable} to a directory that has this file.");
+    }
+
+    private static string Read(string setting, string path)
+    {
+        // Opening a FIFO would block the start or the reload.
+        if (!UnixFile.IsRegular(path))
+        {
+            throw new ConfigurationException(setting, path,
+                "is not a regular file that this user can access. Correct the path or the permissions.");
+        }
+
+        var secret = ReadText(setting, path).TrimStart('\ufeff').TrimEnd('\r', '\n');
+        if (secret.Length == 0)
+        {
+            throw new ConfigurationException(setting, path, "the file is empty. Write the password into it.");
+        }
+
+        return secret.AsSpan().ContainsAny('\r', '\n', '\0')
+            ? throw new ConfigurationException(setting, path, "the file must hold one line: the password.")
+            : secret;
+    }
+
+    private static string ReadText(string setting, string path)
+    {
+        try
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+            var bytes = new byte[MaxBytes + 1];
+            var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+            return length <= MaxBytes
+                ? StrictUtf8.GetString(bytes, 0, length)
+                : throw new ConfigurationException(setting, path, "the file is over 4 kB. It must hold a password.");
+        }
+        catch (DecoderFallbackException)
+        {
+            throw new ConfigurationException(setting, path, "the file is not UTF-8 text. Save it in that encoding.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new ConfigurationException(setting, path, $"the file cannot be read: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>Operations on the tree of a configuration, whose settings are named by dotted paths.</summary>
+internal static class SettingTree
+{
+    /// <summary>A scalar in place of one of these sections is likely to be a URL or <c>user:password</c>.</summary>
+    private static readonly string[] SectionsWithSecrets =
+        ["restapi", "ctl", "etcd", "etcd3", "postgresql", "bootstrap", "postgresql.parameters"];
+
+    private static readonly string[] SecretWords =
+    [
+        "passw", "secret", "auth", "command", "conninfo", "post_init", "post_bootstrap", "pre_promote", "before_stop",
+        "callbacks.",
+    ];
+
+    /// <returns>Null if the setting is absent, or if something on the way to it is not a map.</returns>
+    public static JsonNode? At(JsonObject root, string path) =>
+        path.Split('.').Aggregate((JsonNode?)root, (node, key) => (node as JsonObject)?[key]);
+
+    /// <summary>A value for an error message: its text, or only its type if it could contain a secret.</summary>
+    public static string Show(string path, JsonNode node)
+    {
+        var text = TextualForm.Of(node);
+        var mayBeSecret = SectionsWithSecrets.Contains(path) || MentionsSecret(path)
+            || (node is not JsonValue && MentionsSecret(text));
+        return mayBeSecret ? TypeOf(node) : ConfigurationException.Printable(text);
+    }
+
+    public static string TypeOf(JsonNode node) => node.GetValueKind() switch
+    {
+        JsonValueKind.Object => "(a map)",
+        JsonValueKind.Array => "(a list)",
+        JsonValueKind.String => "(a string)",
+        JsonValueKind.Number => "(a number)",
+        _ => "(a boolean)",
+    };
+
+    /// <summary>Refuses NUL characters: no path, command line, variable or PostgreSQL setting can hold one.</summary>
+    /// <exception cref="ConfigurationException">A key or a value contains one.</exception>
+    public static void RefuseNul(JsonNode? node, string path = "")
+    {
+        const string Remedy = "contains a NUL character. Remove it. In double quotes, YAML reads \\0 as NUL.";
+        switch (node)
+        {
+            case JsonObject map:
+                foreach (var (key, value) in map)
+                {
+                    var name = ConfigurationException.Printable(KeySpelling.NameIn(key));
+                    var child = path.Length == 0 ? name : $"{path}.{name}";
+                    RefuseNul(HasNul(key) ? JsonValue.Create("\0") : value, child);
+                }
+
+                break;
+            case JsonArray list:
+                for (var i = 0; i < list.Count; i++)
+                {
+                    RefuseNul(list[i], string.Create(CultureInfo.InvariantCulture, $"{path}.{i}"));
+                }
+
+                break;
+            case JsonValue when HasNul(ValueParsers.Text(node)):
+                throw new ConfigurationException(path, Show(path, node), Remedy);
+        }
+    }
+
+    private static bool HasNul(string? text) => text?.Contains('\0', StringComparison.Ordinal) == true;
+
+    private static bool MentionsSecret(string text) =>
+        SecretWords.Any(word => text.Contains(word, StringComparison.OrdinalIgnoreCase));
+}

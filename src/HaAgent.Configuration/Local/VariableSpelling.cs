@@ -1,0 +1,41 @@
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>Applies <see cref="KeySpelling"/> to the names of environment variables.</summary>
+internal static class VariableSpelling
+{
+    private static readonly string[] EtcdSuffixes =
+        ["PROTOCOL", "CACERT", "CERT", "USERNAME", "PASSWORD", "PASSWORD_FILE", "PASSWORD_CREDENTIAL"];
+
+    private static readonly string[] Groups = ["RESTAPI_", "CTL_", "SUPERUSER_", "REPLICATION_", "REWIND_"];
+
+    private static readonly string[] EtcdGroups = ["ETCD_", "ETCD3_"];
+
+    /// <summary>The variables, without prefix, of the sections that have security settings.</summary>
+    private static readonly string[] Known =
+    [
+        .. EnvironmentNames.Fixed.Keys.Where(name => GroupOf(name) is not null).Order(StringComparer.Ordinal),
+        .. EtcdGroups.SelectMany(group => EtcdSuffixes.Select(suffix => group + suffix)),
+    ];
+
+    /// <param name="prefix"><c>PATRONI_</c> or <c>HAAGENT_</c>.</param>
+    /// <param name="name">The rest of the name of a variable that is not recognized.</param>
+    /// <returns>An error if it was meant as a security setting; otherwise null.</returns>
+    public static VariableError? Check(string prefix, string name)
+    {
+        var meant = KeySpelling.Correct(name, Known);
+        var group = GroupOf(meant ?? name);
+        if (group is null || (meant is null && !KeySpelling.SoundsLikeSecurity(name)))
+        {
+            return null;
+        }
+
+        var advice = meant is null ? "Remove it, or correct its name." : $"Did you mean {prefix}{meant}?";
+        var error = new ConfigurationException(prefix + name, null, $"is not a known variable. {advice}");
+        return new(group.TrimEnd('_').ToLowerInvariant(), error);
+    }
+
+    private static string? GroupOf(string name) =>
+        Groups.Concat(EtcdGroups).FirstOrDefault(group => name.StartsWith(group, StringComparison.Ordinal));
+}

@@ -1,0 +1,60 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Tls;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Rules;
+
+/// <summary>The checks that validation, a start, a reload and <c>haagentctl</c> have in common.</summary>
+public static class LocalRules
+{
+    private static readonly (string Setting, int? DefaultPort)[] PublishedAddresses =
+    [
+        ("restapi.connect_address", null), ("postgresql.connect_address", 5432), ("postgresql.proxy_address", 5432),
+    ];
+
+    /// <summary>Checks a configuration that is to replace the one in force. It does not use the network.</summary>
+    /// <exception cref="ConfigurationException">The first error. The old configuration must stay in force.</exception>
+    public static void RequireReloadable(JsonObject root)
+    {
+        ThrowFirst([.. AgentOptionsRules.Check(root).Refusals, .. AgentErrors(root)]);
+        _ = MemberTls.BetweenAgents(CtlOptions.Read(root));
+    }
+
+    /// <summary>The errors in the sections that <c>haagentctl</c> uses.</summary>
+    internal static IEnumerable<ConfigurationException> ClientErrors(JsonObject root) =>
+        [.. SettingTypes.CheckClient(root), .. SecurityRules.CheckClient(root)];
+
+    /// <summary>The errors in all sections.</summary>
+    internal static IEnumerable<ConfigurationException> AgentErrors(JsonObject root) =>
+    [
+        .. ClientErrors(root), .. SettingTypes.CheckAgent(root), .. SecurityRules.CheckAgent(root),
+        .. AddressErrors(root),
+    ];
+
+    internal static void ThrowFirst(IEnumerable<ConfigurationException> errors)
+    {
+        if (errors.FirstOrDefault() is { } first)
+        {
+            throw first;
+        }
+    }
+
+    /// <summary>These addresses become URLs in the member key, which the other members must be able to parse.</summary>
+    private static IEnumerable<ConfigurationException> AddressErrors(JsonObject root)
+    {
+        foreach (var (setting, defaultPort) in PublishedAddresses)
+        {
+            var text = ValueParsers.Text(SettingTree.At(root, setting));
+            if (!string.IsNullOrWhiteSpace(text) && !IsAddress(text, defaultPort))
+            {
+                yield return new(setting, text, "expected <HOST>:<PORT> with a port from 0 to 65535.");
+            }
+        }
+    }
+
+    private static bool IsAddress(string text, int? defaultPort) =>
+        ValueParsers.HostAndPort(text, defaultPort) is ({ Length: > 0 } host, _)
+        && !host.Any(c => char.IsWhiteSpace(c) || char.IsControl(c) || c is '/' or '@' or '?' or '#');
+}

@@ -1,0 +1,93 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using HaAgent.Configuration.Yaml;
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests;
+
+/// <summary>When <c>haagentctl</c> reads the REST password, and where it sends it.</summary>
+[Collection(nameof(RealTime))]
+public sealed class CredentialsTests : IDisposable
+{
+    private const string Credentials = "authentication: {username: a, password: b}";
+    private const string Header = "Basic YTpi";
+
+    private readonly TemporaryFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public async Task SendsNothing_ToAnImpostor()
+    {
+        using var authority = SelfSigned();
+        using var impostor = SelfSigned();
+        await using var member = new RestMember(impostor, (200, "{}"));
+        var file = _folder.Write("ca.pem", authority.ExportCertificatePem());
+        var run = await RunAsync(member, $"ctl: {{cacert: '{file}', {Credentials}}}", "pause", "batman");
+        Assert.Empty(member.Asked);
+        Assert.Contains("ctl.cacert must hold the CA", run.Error, Ordinal);
+    }
+
+    [Fact]
+    public async Task SendsNoPasswordOverHttp_InAClusterWithTls_UnlessInsecure()
+    {
+        await using var member = new RestMember((200, "{}"));
+        var settings = $"restapi: {{listen: 'a:1', certfile: /a.crt, {Credentials}}}";
+        var run = await RunAsync(member, settings, "pause", "batman");
+        Assert.Empty(member.Asked);
+        Assert.Contains("does not use TLS", run.Error, Ordinal);
+
+        await RunAsync(member, settings, "-k", "pause", "batman");
+        Assert.Equal([Header], member.Authorizations);
+    }
+
+    [Fact]
+    public async Task ReadsThePasswordFile_OnlyForARequestThatChangesSomething()
+    {
+        await using var member = new RestMember((200, "{}"), (200, "{}"));
+        var settings = $$"""
+            restapi: {authentication: {username: a, password_file: '{{_folder.Path}}/rest'} }
+            postgresql: {authentication: {superuser: {password_file: /nowhere} } }
+            """;
+        Assert.Equal(0, (await RunAsync(member, settings, "list", "batman")).Code);
+        Assert.Equal(0, (await RunAsync(member, settings, "version", "batman")).Code);
+        var refused = await RunAsync(member, settings, "pause", "batman");
+        Assert.StartsWith("Error: restapi.authentication.password_file", refused.Error, Ordinal);
+
+        _folder.Write("rest", "b\n");
+        await RunAsync(member, settings, "pause", "batman");
+        Assert.Equal([null, Header], member.Authorizations);
+    }
+
+    [Theory]
+    [InlineData("ctl: {auth: 'a:b'}")]
+    [InlineData("{ctl: {" + Credentials + "}, restapi: {authentication: {username: c, password_file: /nowhere}}}")]
+    public async Task UsesTheCtlSection_WhenItHasCredentials(string settings)
+    {
+        await using var member = new RestMember((200, "{}"));
+        await RunAsync(member, settings, "pause", "batman");
+        Assert.Equal([Header], member.Authorizations);
+    }
+
+    [Fact]
+    public async Task Fails_WhenThePasswordIsMissing()
+    {
+        await using var member = new RestMember((200, "{}"));
+        var run = await RunAsync(member, "ctl: {authentication: {username: a}}", "pause", "batman");
+        Assert.StartsWith("Error: ctl.authentication.password: is not set.", run.Error, Ordinal);
+        Assert.Empty(member.Asked);
+    }
+
+    private static X509Certificate2 SelfSigned()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        return new CertificateRequest("CN=127.0.0.1", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+    }
+
+    private static Task<Outcome> RunAsync(RestMember member, string yaml, params string[] words)
+    {
+        var cluster = new StoredCluster { ["leader"] = "n0", ["members/n0"] = Given.Primary("10.0.0.1", member.Url) };
+        return new Call(cluster) { Configuration = Yaml11.Parse(yaml, "test")!.ToJsonString() }.RunAsync(words);
+    }
+}

@@ -1,0 +1,115 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Rules;
+using HaAgent.Configuration.Yaml;
+using HaAgent.Core.Settings;
+using HaAgent.Logging;
+using HaAgent.Postgres;
+using HaAgent.Setup;
+using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Tests.Setup;
+
+/// <summary>Takes one configuration file through validation, a start and a reload, as the program does.</summary>
+/// <remarks>Each method returns the error text, or an empty string. Other exceptions are passed on.</remarks>
+internal sealed class ConfigurationRuns : IDisposable
+{
+    private readonly TempFolder _folder = TempFolder.Create("config");
+    private readonly JsonObject _valid;
+
+    /// <param name="binDirectory">Null selects the installed PostgreSQL.</param>
+    public ConfigurationRuns(string? binDirectory = null)
+    {
+        _valid = Parse($$"""
+            scope: demo
+            name: a
+            restapi: {listen: '127.0.0.1:{{Ports.Lease()}}', connect_address: '192.0.2.1:8008'}
+            etcd3: {url: 'http://127.0.0.1:1'}
+            bootstrap: {dcs: {ttl: 30} }
+            postgresql:
+              listen: 127.0.0.1:{{Ports.Lease()}}
+              connect_address: 192.0.2.1:5432
+              data_dir: '{{_folder.File("data")}}'
+              pgpass: '{{_folder.File("pgpass")}}'
+              bin_dir: '{{binDirectory ?? PostgresInstallation.BinDirectory}}'
+              parameters: {work_mem: 4MB}
+              authentication: {superuser: {username: postgres}, replication: {username: replicator} }
+            """);
+        Environment = new() { ["RUNTIME_DIRECTORY"] = _folder.Path };
+        Write("{}");
+        Running = Load();
+    }
+
+    public Dictionary<string, string> Environment { get; }
+
+    /// <summary>The options of an agent that was started with the valid file, after its accepted reloads.</summary>
+    public AgentOptions Running { get; private set; }
+
+    public string Folder => _folder.Path;
+
+    public string File => _folder.File("haagent.yml");
+
+    public JsonObject Valid => _valid.DeepClone().AsObject();
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    public void Dispose() => _folder.Dispose();
+
+    /// <summary>Writes the valid file with a YAML merge patch applied.</summary>
+    public void Write(string patch)
+    {
+        var root = Valid;
+        MergePatch.Apply(root, Parse(patch));
+        System.IO.File.WriteAllText(File, JsonText.Spaced(root)); // JSON is YAML
+    }
+
+    public Task<string> ValidateAsync() => ErrorOfAsync(async () =>
+    {
+        var local = LocalConfiguration.Load(File, Environment);
+        var lines = await ConfigurationValidator.ValidateAsync(local, "", ignoreListenPort: true, Stop);
+        var rehearsal = await StartRehearsal.RunAsync(local, lines, ignoreListenPort: true, Stop);
+        _ = ConfigurationValidator.Print(local);
+        return string.Join('\n', lines.Concat(rehearsal.Problems));
+    });
+
+    public Task<string> StartAsync() => ErrorOfAsync(async () =>
+    {
+        _ = await StartupCheck.RunAsync(LocalConfiguration.Load(File, Environment), Stop);
+        Use(Load());
+        return "";
+    });
+
+    public Task<string> ReloadAsync() => ErrorOfAsync(() =>
+    {
+        var options = Running.Local.Reload() is { } fresh ? Running.Reloaded(fresh) : Running;
+        Use(options);
+        Running = options;
+        return Task.FromResult("");
+    });
+
+    public AgentOptions Load() => AgentOptions.Load(LocalConfiguration.Load(File, Environment), Environment);
+
+    private static JsonObject Parse(string yaml) => Yaml11.Parse(yaml, "test")!.AsObject();
+
+    private static void Use(AgentOptions options)
+    {
+        var settings = new SettingsSource(options, NullLogger.Instance);
+        var server = PostgresEffectiveConfiguration.Build(options.Postgres, settings.Dynamic);
+        _ = (server.Parameters(isPrimary: true), server.HbaLines(isPrimary: false), server.ConnUrl);
+        _ = (options.Rest.ApiUrl, RecordFormat.Compile(options.Log, out _));
+    }
+
+    private static async Task<string> ErrorOfAsync(Func<Task<string>> run)
+    {
+        try
+        {
+            return await run();
+        }
+        catch (ConfigurationException error)
+        {
+            return error.Message;
+        }
+    }
+}

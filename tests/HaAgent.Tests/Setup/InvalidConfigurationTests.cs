@@ -1,0 +1,148 @@
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Tests.Setup;
+
+/// <summary>Validation, a start and a reload all refuse an invalid file, name the setting and show no secret.</summary>
+public sealed class InvalidConfigurationTests : IDisposable
+{
+    private const string Secret = "hunter2";
+
+    private readonly ConfigurationRuns _runs = new();
+
+    public void Dispose() => _runs.Dispose();
+
+    [Theory]
+    [InlineData("{}")]
+    [InlineData("postgresql: {callbacks: {}, pg_hba: \"a\\nb\", pg_ctl_timeout: '60'}")]
+    [InlineData("postgresql: {parameters: {shared_preload_libraries: [a, b]}}")]
+    [InlineData("postgresql: {authentication: {replication: {network: 10.0.0.0/8, sslcompression: 1}}}")]
+    [InlineData("etcd3: {scope: demo, ttl: 30, retry_timeout: 10, cacert: '', verify: false}")]
+    [InlineData("{ttl: 30, tags: {nofailover: 'false', rack: {row: 1}}, ctl: {insecure: 'yes'}}")]
+    public async Task Accepts_WhatPatroniAccepts(string patch)
+    {
+        _runs.Write(patch);
+        Assert.Equal(("", "", ""), (await _runs.ValidateAsync(), await _runs.StartAsync(), await _runs.ReloadAsync()));
+    }
+
+    [Theory]
+    [InlineData("etcd3: {url: null, hots: x}", "etcd3.hots")]
+    [InlineData("postgresql: {data_dir: \"/a\\0b\"}", "postgresql.data_dir")]
+    [InlineData("haagent: {run_dir: \"/a\\0b\"}", "haagent.run_dir")]
+    [InlineData("log: {dir: \"/a\\0b\"}", "log.dir")]
+    [InlineData("postgresql: {parameters: [{archive_command: 'cp hunter2'}]}", "postgresql.parameters")]
+    [InlineData("postgresql: {parameters: {work_mem: {a: b}}}", "postgresql.parameters.work_mem")]
+    [InlineData("postgresql: {parameters_replica: 'a=b'}", "postgresql.parameters_replica")]
+    [InlineData("postgresql: {pg_hba: [{host all all: reject}]}", "postgresql.pg_hba")]
+    [InlineData("postgresql: {callbacks: [a]}", "postgresql.callbacks")]
+    [InlineData("postgresql: {use_pg_rewind: ture}", "postgresql.use_pg_rewind")]
+    [InlineData("postgresql: {pg_ctl_timeout: 99999999999999999999}", "postgresql.pg_ctl_timeout")]
+    [InlineData("postgresql: {create_replica_methods: [wal_g], wal_g: [a]}", "postgresql.wal_g")]
+    [InlineData("bootstrap: {method: pitr, pitr: 'restore --key hunter2'}", "bootstrap.pitr")]
+    [InlineData("bootstrap: {post_init: \"setup 'hunter2\"}", "bootstrap.post_init")]
+    [InlineData("tags: {nofailover: ture}", "tags.nofailover")]
+    [InlineData("tags: [nofailover]", "tags")]
+    [InlineData("watchdog: required", "watchdog")]
+    [InlineData("haagent: {guard: {password: hunter2}}", "haagent.guard")]
+    [InlineData("name: a/b", "name")]
+    [InlineData("scope: /", "scope")]
+    [InlineData("restapi: {connect_address: 'db1:80808'}", "restapi.connect_address")]
+    [InlineData("restapi: {keyfile_password: [hunter2]}", "restapi.keyfile_password")]
+    public Task Refuses_WhenAValueIsMalformed(string patch, string setting) => AssertRefusedAsync(patch, setting);
+
+    [Theory]
+    [InlineData("etcd3: {protocl: https}", "etcd3.protocl")]
+    [InlineData("etcd3: {'password:hunter2': ''}", "etcd3.password")]
+    [InlineData("etcd3: {protocol: htps}", "etcd3.protocol")]
+    [InlineData("etcd3: {protocol: https}", "etcd3.protocol")]
+    [InlineData("etcd3: {protocol: [https]}", "etcd3.protocol")]
+    [InlineData("etcd3: {cafile: /ca.crt}", "etcd3.cafile")]
+    [InlineData("etcd3: {cacert: /ca.crt}", "etcd3.cacert")]
+    [InlineData("etcd3: {url: 'https://127.0.0.1:1', cacert: [/ca.crt]}", "etcd3.cacert")]
+    [InlineData("etcd3: {url: 'https://127.0.0.1:1', cacert: /dev/zero}", "etcd3.cacert")]
+    [InlineData("etcd3: {password: hunter2}", "etcd3.username")]
+    [InlineData("etcd3: {url: null, hosts: 'root:hunter2@127.0.0.1:1'}", "etcd3.hosts")]
+    [InlineData("ctl: {cacrt: /ca.crt}", "ctl.cacrt")]
+    [InlineData("ctl: {cacert: /nowhere.crt}", "ctl.cacert")]
+    [InlineData("ctl: {cacert: /dev/zero}", "ctl.cacert")]
+    [InlineData("ctl: {insecure: flase}", "ctl.insecure")]
+    [InlineData("ctl: {keyfile: /a.key}", "ctl.keyfile")]
+    [InlineData("ctl: {authentication: 'admin:hunter2'}", "ctl.authentication")]
+    [InlineData("ctl: {authentication: {password: hunter2}}", "ctl.authentication.username")]
+    [InlineData("clt: {cacert: /ca.crt}", "clt")]
+    [InlineData("postgresql: {authentication: {superuser: 'postgres:hunter2'}}", "authentication.superuser")]
+    [InlineData("postgresql: {authentication: {sslmode: verify-full}}", "authentication.sslmode")]
+    [InlineData("postgresql: {authentication: {replication: {ssl_mode: require}}}", "replication.ssl_mode")]
+    [InlineData("postgresql: {authentication: {replication: {sslmode: [require]}}}", "replication.sslmode")]
+    [InlineData("postgresql: {authentication: {replication: {chanel_binding: require}}}", "chanel_binding")]
+    [InlineData("postgresql: {authentication: {replication: {sslmode: require, sslrootcert: /no}}}", "sslrootcert")]
+    [InlineData("postgresql: {authentication: {replication: {sslmode: verify-ca, sslcrl: /no}}}", "sslcrl")]
+    [InlineData("postgresql: {authentication: {superuser: {sslmode: disable, channel_binding: require}}}", "binding")]
+    public Task Refuses_WhenASecuritySettingWouldBeIgnored(string patch, string setting) =>
+        AssertRefusedAsync(patch, setting);
+
+    [Theory]
+    [InlineData("PATRONI_RESTAPI_ALLOWLIST", "[10.0.0.1, 10.0.0.2")]
+    [InlineData("PATRONI_RESTAPI_ALLOWLIST_INCLUDE_MEMBERS", "ture")]
+    [InlineData("PATRONI_RESTAPI_PASWORD", Secret)]
+    [InlineData("HAAGENT_ETCD3_CAFILE", "/ca.crt")]
+    [InlineData("PATRONI_REPLICATION_SSL_MODE", "require")]
+    [InlineData("PATRONI_SUPERUSER_PASSWORD", Secret + "\ufffd")]
+    [InlineData("PATRONI_LOG_FILE_NUM", "many")]
+    public async Task RefusesToStart_WhenAVariableWouldBeIgnored(string name, string value)
+    {
+        _runs.Environment[name] = value;
+        AssertNames(name, await _runs.ValidateAsync());
+        AssertNames(name, await _runs.StartAsync());
+    }
+
+    [Fact]
+    public async Task RefusesToStart_WhenInlineYamlHidesATlsVariable()
+    {
+        File.Delete(_runs.File);
+        _runs.Environment["PATRONI_CONFIGURATION"] = _runs.Valid.ToJsonString();
+        Assert.Equal("", await _runs.StartAsync());
+        _runs.Environment["PATRONI_REPLICATION_SSLMODE"] = "verify-full";
+        AssertNames("replication.sslmode", await _runs.StartAsync());
+    }
+
+    [Fact]
+    public async Task Starts_WithTheServiceVariablesOfKubernetes()
+    {
+        _runs.Environment["PATRONI_ETCD3_PORT"] = "tcp://10.0.0.1:2379";
+        _runs.Environment["PATRONI_ETCD3_SERVICE_HOST"] = "10.0.0.1";
+        _runs.Environment["PATRONI_ETCD3_PORT_2379_TCP_PROTO"] = "tcp";
+        Assert.Equal("", await _runs.StartAsync());
+    }
+
+    [Fact]
+    public async Task RefusesAReload_WhenTheFileIsGone()
+    {
+        _runs.Environment["PATRONI_RESTAPI_LISTEN"] = "127.0.0.1:8008";
+        _runs.Environment["PATRONI_POSTGRESQL_LISTEN"] = "127.0.0.1:5432";
+        _runs.Environment["PATRONI_POSTGRESQL_DATA_DIR"] = _runs.Folder;
+        File.Delete(_runs.File);
+        AssertNames(_runs.File, await _runs.ReloadAsync());
+    }
+
+    [Fact]
+    public Task Refuses_WhenAPasswordFileIsAFifo()
+    {
+        var fifo = Path.Combine(_runs.Folder, "fifo");
+        Fifo.Create(fifo);
+        return AssertRefusedAsync($"etcd3: {{username: a, password_file: '{fifo}'}}", "etcd3.password_file");
+    }
+
+    private static void AssertNames(string setting, string error)
+    {
+        Assert.Contains(setting, error, StringComparison.Ordinal);
+        Assert.DoesNotContain(Secret, error, StringComparison.Ordinal);
+    }
+
+    private async Task AssertRefusedAsync(string patch, string setting)
+    {
+        _runs.Write(patch);
+        AssertNames(setting, await _runs.ValidateAsync());
+        AssertNames(setting, await _runs.StartAsync());
+        AssertNames(setting, await _runs.ReloadAsync());
+    }
+}
