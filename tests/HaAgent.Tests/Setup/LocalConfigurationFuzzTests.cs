@@ -1,0 +1,98 @@
+using System.Text;
+using CsCheck;
+using HaAgent.Configuration.Generating;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Tests.Setup;
+
+/// <summary>Any file and environment either work or give a configuration error that shows no secret.</summary>
+public sealed class LocalConfigurationFuzzTests : IDisposable
+{
+    private static readonly string[] Variables =
+    [
+        "NAME", "SCOPE", "NAMESPACE", "THREAD_POOL_SIZE", "SCOPE_HOST", "LOG_LEVEL", "LOG_FORMAT", "LOG_LOGGERS",
+        "LOG_STATIC_FIELDS", "LOG_MODE", "LOG_FILE_SIZE", "LOG_DIR", "RESTAPI_LISTEN", "RESTAPI_CONNECT_ADDRESS",
+        "RESTAPI_USERNAME", "RESTAPI_PASSWORD_FILE", "RESTAPI_CERTFILE", "RESTAPI_HTTP_EXTRA_HEADERS",
+        "RESTAPI_ALLOWLIST_INCLUDE_MEMBERS", "RESTAPI_REQUEST_QUEUE_SIZE", "CTL_INSECURE", "CTL_CACERT", "CTL_KEY",
+        "ETCD3_HOSTS", "ETCD3_URL", "ETCD3_PORT", "ETCD3_PROTOCOL", "ETCD3_SRV", "ETCD3_USE_PROXIES", "ETCD_HOST",
+        "ETCD3_PASSWORD_CREDENTIAL", "POSTGRESQL_LISTEN", "POSTGRESQL_DATA_DIR", "POSTGRESQL_PGPASS",
+        "POSTGRESQL_BIN_POSTGRES", "SUPERUSER_SSLMODE", "REWIND_PASSWORD", "RAFT_MIN_TIMEOUT", "CITUS_GROUP",
+        "KUBERNETES_LABELS", "GUARD", "SCRIPT_TIMEOUT", "_", "",
+    ];
+
+    /// <summary>The programs are missing, so that validation starts no process.</summary>
+    private readonly ConfigurationRuns _runs = new(binDirectory: "/nowhere");
+
+    public void Dispose() => _runs.Dispose();
+
+    [Fact]
+    public void ValidationReportsAnySettings() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
+    {
+        File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
+        _ = Run(_runs.ValidateAsync);
+    });
+
+    [Fact]
+    public void AReloadAcceptsAnySettings_ThatAStartAccepts() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
+    {
+        File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
+        var (start, reload) = (Run(_runs.StartAsync), Run(_runs.ReloadAsync));
+        Assert.True(start != "" || reload == "", reload);
+    });
+
+    [Fact]
+    public void AReloadHandlesDamagedBytes()
+    {
+        var valid = Encoding.UTF8.GetBytes(HostileYaml.Render(_runs.Valid, []));
+        var syntax = Gen.OneOf(":#-?,[]{}'\"\n\t &*!|>%@\\<~.0"u8.ToArray());
+        var damage = Gen.Select(Gen.Int[0, valid.Length - 1], Gen.Frequency<byte>((3, syntax), (1, Gen.Byte)));
+        Fuzz.Check(damage.Array[1, 3], changes =>
+        {
+            var bytes = valid.ToArray();
+            foreach (var (position, value) in changes)
+            {
+                bytes[position] = value;
+            }
+
+            File.WriteAllBytes(_runs.File, bytes);
+            _ = Run(_runs.ReloadAsync);
+        });
+    }
+
+    [Fact]
+    public void AStartAndTheGeneratorHandleAnyEnvironment()
+    {
+        var variable = Gen.OneOf(Variables).SelectMany(name => ValueOf(name).Select(value => (name, value)));
+        Fuzz.Check(variable.Array[1, 3], variables =>
+        {
+            _runs.Environment.Clear();
+            _runs.Environment["RUNTIME_DIRECTORY"] = _runs.Folder;
+            foreach (var (name, value) in variables)
+            {
+                _runs.Environment["HAAGENT_" + name] = value;
+            }
+
+            _ = Run(_runs.StartAsync);
+            Assert.True(Record.Exception(Generate) is null or ConfigurationException);
+        });
+    }
+
+    private static Gen<string> ValueOf(string name) => HostileYaml.IsAddress(name)
+        ? HostileYaml.Address.Where(yaml => yaml.StartsWith('\'')).Select(yaml => yaml.Trim('\''))
+        : Gen.Select(HostileYaml.Scalar, Gen.OneOf("{0}", "{0}", "a: {0}", "[{0}", "- {0}", "{0}\ufffd"))
+            .Select((yaml, form) => form.Replace("{0}", yaml.Trim('\''), StringComparison.Ordinal));
+
+    private static string Run(Func<Task<string>> run)
+    {
+        var error = Task.Run(run).GetAwaiter().GetResult();
+        Assert.DoesNotContain(HostileYaml.Secret, error, StringComparison.Ordinal);
+        return error;
+    }
+
+    private void Generate()
+    {
+        var root = ConfigurationTemplate.Create("127.0.0.1", [], _runs.Environment);
+        ConfigurationTemplate.AddSample(root, "");
+        _ = ConfigurationLayout.Render(root);
+    }
+}
