@@ -1,0 +1,113 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Yaml;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Etcd;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests;
+
+/// <summary>Runs the hardened example with the etcd commands of docs/security.md.</summary>
+public class HardenedClusterTests : ClusterTest
+{
+    private const string EtcdPassword = "etcd-secret";
+
+    [Fact]
+    public async Task BootstrapsAndSwitchesOver_WithTlsCredentialsAndALimitedEtcdRole()
+    {
+        using var folder = TempFolder.Create("hardened");
+        var certificates = TestCertificates.Create(folder.Path);
+        await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
+        await PrepareAsync(
+            new() { Nodes = 2, Store = etcd, Certificates = certificates, MoreLocal = Example(certificates) });
+        WriteCredentials(folder, Cluster.Nodes[0].Configuration);
+        (await ShellAsync(etcd, certificates, $"cd {folder.Path}\n{DocumentedEtcdCommands()}")).OrThrow();
+        var environment = new Dictionary<string, string?> { ["CREDENTIALS_DIRECTORY"] = folder.Path };
+        foreach (var node in Cluster.Nodes)
+        {
+            node.Start(environment);
+        }
+
+        await Cluster.StartAgentsAsync(TestContext.Current.CancellationToken);
+        var old = await Cluster.WaitForLeaderAsync(Patience);
+        var next = Cluster.Nodes.Single(node => node != old);
+        string[] switchover = ["-c", old.ConfigurationFile, "switchover", "--candidate", next.Name, "--force"];
+        var result = await Command.RunAsync(AgentBinaries.Ctl, switchover, Patience, environment: environment);
+
+        Assert.Contains("Successfully switched over", result.OrThrow().Out, StringComparison.Ordinal);
+        await Cluster.WaitForLeaderAsync(next, Patience);
+        await Cluster.WaitForReplicasAsync(1, Patience);
+        Assert.Equal("1", await next.QueryAsync(
+            "SELECT count(*)::text FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl"));
+        await AssertOneWriterAtMostAsync();
+        var foreign = await ShellAsync(
+            etcd, certificates, $"etcdctl --user batman:{EtcdPassword} put /service/batman2/leader x");
+        Assert.Contains("permission denied", foreign.Err, StringComparison.Ordinal);
+        Assert.All(Cluster.Nodes, node => Assert.DoesNotMatch("permission denied|secret", node.LastLog(10_000)));
+    }
+
+    /// <summary>The example as a patch for a test node's file, without the addresses and paths of its host.</summary>
+    private static JsonObject Example(TestCertificates certificates)
+    {
+        var text = ReadRepositoryFile("packaging/examples/haagent-hardened.yml")
+            .Replace("/etc/haagent/tls/ca.crt", certificates.Authority, StringComparison.Ordinal)
+            .Replace("/etc/haagent/tls/node.crt", certificates.ServerCertificate, StringComparison.Ordinal)
+            .Replace("/etc/haagent/tls/node.key", certificates.ServerKey, StringComparison.Ordinal)
+            .Replace("10.0.0.0/24", "127.0.0.0/24", StringComparison.Ordinal);
+        var root = Yaml11.Parse(text, "example")!.AsObject();
+        var (restapi, postgresql) = (root["restapi"]!, root["postgresql"]!);
+        Remove(root, "name");
+        Remove(root["etcd3"]!, "hosts");
+        Remove(restapi, "listen", "connect_address");
+        Remove(postgresql, "listen", "connect_address", "data_dir", "bin_dir", "pgpass");
+        Remove(postgresql["parameters"]!, "unix_socket_directories");
+        restapi["authentication"]!["password"] = null;
+        foreach (var (_, user) in postgresql["authentication"]!.AsObject())
+        {
+            user!["password"] = null;
+        }
+
+        // For the test's own connections. The agents do not use this user over TCP.
+        postgresql["pg_hba"]!.AsArray().Add((JsonNode)"hostnossl all postgres 127.0.0.1/32 scram-sha-256");
+        return root;
+    }
+
+    private static void Remove(JsonNode section, params string[] keys) =>
+        Assert.All(keys, key => Assert.True(section.AsObject().Remove(key)));
+
+    private static void WriteCredentials(TempFolder folder, AgentConfiguration node)
+    {
+        (string Name, string Password)[] credentials =
+        [
+            ("rest", RestClient.Password), ("etcd", EtcdPassword), ("etcd-root", "root-secret"),
+            ("superuser", node.SuperuserPassword), ("replication", node.ReplicationPassword),
+            ("rewind", node.RewindPassword),
+        ];
+        foreach (var (name, password) in credentials)
+        {
+            // The mode and the owner that systemd gives a credential.
+            var file = folder.File(name + "-password");
+            File.WriteAllText(file, password + "\n");
+            File.SetUnixFileMode(file, UnixFileMode.UserRead);
+            ServiceUser.Own(file);
+        }
+    }
+
+    private static string DocumentedEtcdCommands() =>
+        ReadRepositoryFile("docs/security.md").Split("```").Single(block => block.StartsWith(
+            "sh\netcdctl", StringComparison.Ordinal))["sh\n".Length..];
+
+    private static Task<CommandResult> ShellAsync(EtcdServers etcd, TestCertificates certificates, string script) =>
+        Command.RunAsync("sh", ["-ec", script], Patience, environment: new Dictionary<string, string?>
+        {
+            ["PATH"] = $"{Path.GetDirectoryName(InstalledPrograms.EtcdCtl)}:/usr/bin:/bin",
+            ["ETCDCTL_API"] = "3",
+            ["ETCDCTL_ENDPOINTS"] = etcd.Members[0].ClientUrl,
+            ["ETCDCTL_CACERT"] = certificates.Authority,
+            ["ETCDCTL_CERT"] = certificates.ClientCertificate,
+            ["ETCDCTL_KEY"] = certificates.ClientKey,
+        });
+
+    private static string ReadRepositoryFile(string path) =>
+        File.ReadAllText(Path.Combine(AgentBinaries.RepositoryFolder!, path));
+}
