@@ -78,6 +78,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
             {
                 StoreRoundTrips = () => _dcs.RoundTrips,
                 Catalog = () => postgres.Catalog,
+                ReleaseMemory = ProcessResources.ReleaseMemory,
             },
             options.Rest,
             settings.Publish);

@@ -7,6 +7,9 @@ namespace HaAgent.Rest;
 /// <summary>The JSON object that a request carries (rest-api 1.1).</summary>
 internal static class RequestBody
 {
+    /// <summary>A parsed value takes hundreds of bytes, and the HA loop parses a stored configuration too.</summary>
+    private const int MaxValues = 10_000;
+
     /// <summary>An object that holds something.</summary>
     /// <returns>The document, which the caller disposes of; or the refusal.</returns>
     public static async ValueTask<(JsonDocument? Body, HttpReply? Refusal)> ReadAsync(RestRequest request)
@@ -38,6 +41,11 @@ internal static class RequestBody
             return (null, HttpReply.ErrorPage(length > RestRequest.MaxBody ? 413 : 400));
         }
 
+        if (EstimateValues(bytes) > MaxValues)
+        {
+            return (null, HttpReply.ErrorPage(413));
+        }
+
         if (!JsonInput.TryParse(bytes, out var root, out var problem))
         {
             return (null, ErrorPages.BadBody(problem));
@@ -47,4 +55,8 @@ internal static class RequestBody
             ? (JsonDocument.Parse(bytes), null)
             : (null, ErrorPages.BadBody("the text is not a JSON object"));
     }
+
+    /// <summary>An upper bound that needs no parsing: each value follows one of these characters.</summary>
+    private static int EstimateValues(ReadOnlySpan<byte> json) =>
+        json.Count((byte)',') + json.Count((byte)'[') + json.Count((byte)'{');
 }

@@ -6,6 +6,7 @@ using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Rest.Http;
 using HaAgent.Rest.Tls;
+using HaAgent.Runtime;
 
 namespace HaAgent.Rest;
 
@@ -32,6 +33,12 @@ internal sealed record RestInputs(
 
     /// <summary>How long a client may keep the server waiting. More than a second, as Kestrel looks once a second.</summary>
     public TimeSpan PatienceWithClients { get; init; } = HttpListener.UsualPatience;
+
+    /// <summary>How many files the process may open. Clients get half of them at most.</summary>
+    public int OpenFileLimit { get; init; } = ProcessResources.OpenFileLimit();
+
+    /// <summary>Called on the thread pool some seconds after a high load has ended.</summary>
+    public Action ReleaseMemory { get; init; } = static () => { };
 }
 
 /// <summary>The REST API of the agent: listening, and taking changed settings while it does.</summary>
@@ -45,6 +52,7 @@ internal sealed class RestApi : IAsyncDisposable
     private readonly RestRouter _router;
     private readonly CancellationTokenSource _stop = new();
     private RestApiOptions _options;
+    private RestApiOptions? _pendingMove;
     private HttpListener? _listener;
     private bool _isUnprotected;
 
@@ -52,7 +60,7 @@ internal sealed class RestApi : IAsyncDisposable
     {
         _inputs = inputs;
         _options = options;
-        _logger = inputs.Logs.CreateLogger("HaAgent.Rest");
+        _logger = new ThrottledLogger(inputs.Logs.CreateLogger("HaAgent.Rest"), inputs.Clock);
         _tls = new(inputs.Clock, _logger);
         _writer = new(inputs.Clock, ServerHeader(options), options.HttpExtraHeaders);
         _secureWriter = new(inputs.Clock, ServerHeader(options), options.HttpsExtraHeaders);
@@ -81,6 +89,9 @@ internal sealed class RestApi : IAsyncDisposable
     public string ApiUrl => _options.ApiUrl;
 
     public int ConnectionCount => _listener?.ConnectionCount ?? 0;
+
+    /// <summary>Whether the API could not yet move to a changed <c>restapi.listen</c>.</summary>
+    public bool HasPendingMove => _pendingMove is not null;
 
     /// <exception cref="ConfigurationException">
     /// <c>restapi.listen</c> cannot be listened on, or a certificate's file cannot be used.
@@ -138,7 +149,14 @@ internal sealed class RestApi : IAsyncDisposable
             ListenPort = _options.ListenPort,
             ConnectAddress = _options.ConnectAddress,
         };
-        if (!moves || _listener is not { } old)
+        _pendingMove = moves ? options : null;
+        await TryMoveAsync(stop).ConfigureAwait(false);
+    }
+
+    /// <summary>Moves the listener to a changed <c>restapi.listen</c>, if any. A failure is logged.</summary>
+    public async Task TryMoveAsync(CancellationToken stop)
+    {
+        if (_pendingMove is not { } options || _listener is not { } old)
         {
             return;
         }
@@ -147,6 +165,7 @@ internal sealed class RestApi : IAsyncDisposable
         {
             _listener = await ListenAsync(options, stop).ConfigureAwait(false);
             _options = options;
+            _pendingMove = null;
             await old.DisposeAsync().ConfigureAwait(false);
         }
         catch (ConfigurationException e)
@@ -168,9 +187,15 @@ internal sealed class RestApi : IAsyncDisposable
 
     private async Task<HttpListener> ListenAsync(RestApiOptions options, CancellationToken stop)
     {
+        var parts = new ConnectionParts(
+            _router.AnswerAsync, _writer, _secureWriter, _tls, _inputs.Clock, _inputs.PatienceWithClients)
+        {
+            Logger = _logger,
+            OpenFileLimit = _inputs.OpenFileLimit,
+            ReleaseMemory = _inputs.ReleaseMemory,
+        };
         var listener = await HttpListener.StartAsync(
-            (options.ListenHost, options.ListenPort), options.RequestQueueSize,
-            new(_router.AnswerAsync, _writer, _secureWriter, _tls, _inputs.Clock, _inputs.PatienceWithClients), _inputs.Logs, stop).ConfigureAwait(false);
+            (options.ListenHost, options.ListenPort), options.RequestQueueSize, parts, _inputs.Logs, stop);
         RestLog.Listening(_logger, string.Join(", ", listener.Addresses));
         return listener;
     }

@@ -24,6 +24,12 @@ internal static partial class RestLog
         Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}")]
     public static partial void Action(ILogger logger, string method, string endpoint, string client, int code, string text);
 
+    /// <summary>Has its own id, so that refusals cannot use up the rate limit of <see cref="Action"/>.</summary>
+    [LoggerMessage(EventId = 5454, Level = LogLevel.Information,
+        Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}")]
+    public static partial void AccessDenied(
+        ILogger logger, string method, string endpoint, string client, int code, string text);
+
     [LoggerMessage(EventId = 5040, Level = LogLevel.Error,
         Message = "The REST API stays where it listens: {Reason}")]
     public static partial void CouldNotMove(ILogger logger, string reason);

@@ -13,6 +13,9 @@ internal sealed class RestRouter(
     FailsafeEndpoint failsafe,
     ILogger logger)
 {
+    /// <summary>A reply may repeat a large request body.</summary>
+    private const int MaxLoggedBytes = 2000;
+
     private volatile AccessRules? _access;
 
     /// <summary>
@@ -62,8 +65,11 @@ internal sealed class RestRouter(
             request, status.LastKnown(), askMembers: endpoint != "failsafe", request.Stop).ConfigureAwait(false);
         var reply = refusal ?? await ActAsync(request, access, method, endpoint).ConfigureAwait(false);
         var isSentence = reply is { Shape: ReplyShape.Full, ContentType: not "application/json" };
-        var text = isSentence ? System.Text.Encoding.UTF8.GetString(reply.Body.Span).ReplaceLineEndings(" ") : "";
-        RestLog.Action(logger, method, endpoint, request.RemoteAddress?.ToString() ?? "", reply.Code, text);
+        var logged = reply.Body[..Math.Min(reply.Body.Length, MaxLoggedBytes)];
+        var text = isSentence ? System.Text.Encoding.UTF8.GetString(logged.Span).ReplaceLineEndings(" ") : "";
+        Action<ILogger, string, string, string, int, string> log =
+            reply.Code is 401 or 403 ? RestLog.AccessDenied : RestLog.Action;
+        log(logger, method, endpoint, request.RemoteAddress?.ToString() ?? "", reply.Code, text);
         return reply;
     }
 

@@ -10,10 +10,14 @@ namespace HaAgent.Rest;
 internal sealed class RestService(RestInputs inputs, RestApiOptions options, Action<string> publish) : IAsyncDisposable
 {
     private static readonly TimeSpan ListenAgainAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstMoveBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxMoveBackoff = TimeSpan.FromMinutes(1);
 
     private readonly ILogger _logger = inputs.Logs.CreateLogger("HaAgent.Rest");
     private readonly SemaphoreSlim _oneAtATime = new(1, 1);
+    private readonly CancellationTokenSource _disposing = new();
     private RestApiOptions _options = options;
+    private Task? _moving;
     private volatile RestApi? _api;
 
     public bool IsListening => _api is not null;
@@ -69,6 +73,10 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
             {
                 await api.ApplyAsync(options, stop).ConfigureAwait(false);
                 publish(api.ApiUrl);
+                if (api.HasPendingMove)
+                {
+                    _moving ??= KeepMovingAsync(api, _disposing.Token);
+                }
             }
         }
         finally
@@ -79,6 +87,8 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
 
     public async ValueTask DisposeAsync()
     {
+        await _disposing.CancelAsync();
+        await (_moving ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _oneAtATime.WaitAsync().ConfigureAwait(false);
         if (_api is { } api)
         {
@@ -86,5 +96,30 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
         }
 
         _oneAtATime.Dispose();
+        _disposing.Dispose();
+    }
+
+    /// <summary>Retries until the API listens on the configured address, which a later reload may change.</summary>
+    private async Task KeepMovingAsync(RestApi api, CancellationToken stop)
+    {
+        for (var backoff = FirstMoveBackoff; ; backoff = backoff * 2 < MaxMoveBackoff ? backoff * 2 : MaxMoveBackoff)
+        {
+            await Task.Delay(backoff, inputs.Clock, stop).ConfigureAwait(false);
+            await _oneAtATime.WaitAsync(stop);
+            try
+            {
+                await api.TryMoveAsync(stop);
+                if (!api.HasPendingMove)
+                {
+                    _moving = null;
+                    publish(api.ApiUrl);
+                    return;
+                }
+            }
+            finally
+            {
+                _oneAtATime.Release();
+            }
+        }
     }
 }

@@ -10,7 +10,13 @@ namespace HaAgent.Rest;
 internal sealed class SharedQuestion<T>(Func<Task<T?>> ask, Func<TimeSpan> limit, TimeProvider clock, CancellationToken stop)
     where T : class
 {
+    /// <summary>
+    /// More than the API has connections. Only callers whose connection is gone can reach it, while no answer comes.
+    /// </summary>
+    public const int MaxWaiting = 4096;
+
     private readonly Lock _gate = new();
+    private int _waiting;
     private Task _asked = Task.CompletedTask;
     private Task<T?>? _next;
 
@@ -20,6 +26,12 @@ internal sealed class SharedQuestion<T>(Func<Task<T?>> ask, Func<TimeSpan> limit
         Task<T?> mine;
         lock (_gate)
         {
+            if (_waiting >= MaxWaiting)
+            {
+                return null;
+            }
+
+            _waiting++;
             mine = _next ??= AskNextAsync(_asked);
         }
 
@@ -30,6 +42,13 @@ internal sealed class SharedQuestion<T>(Func<Task<T?>> ask, Func<TimeSpan> limit
         catch (Exception e) when (e is TimeoutException || (e is OperationCanceledException && stop.IsCancellationRequested))
         {
             return null;
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _waiting--;
+            }
         }
     }
 

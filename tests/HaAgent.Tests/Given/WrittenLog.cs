@@ -6,7 +6,9 @@ namespace HaAgent.Tests.Given;
 /// <summary>What was logged, as an operator reads it.</summary>
 internal sealed class WrittenLog : ILoggerFactory, ILogger
 {
-    private readonly ConcurrentQueue<(LogLevel Level, string Text)> _lines = new();
+    private readonly ConcurrentQueue<(LogLevel Level, string Text, Exception? Exception)> _lines = new();
+
+    public Exception[] Exceptions => [.. _lines.Select(line => line.Exception).OfType<Exception>()];
 
     public string[] Of(LogLevel level) => [.. _lines.Where(line => line.Level == level).Select(line => line.Text)];
 
@@ -20,7 +22,7 @@ internal sealed class WrittenLog : ILoggerFactory, ILogger
     public bool IsEnabled(LogLevel logLevel) => true;
 
     public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        _lines.Enqueue((logLevel, formatter(state, exception)));
+        _lines.Enqueue((logLevel, formatter(state, exception), exception));
 
     public void Dispose()
     {

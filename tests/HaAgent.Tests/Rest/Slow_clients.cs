@@ -43,7 +43,8 @@ public class Slow_clients
             Assert.Equal("HTTP/1.0 200 OK\r\n\r\n", answer);
         }
 
-        Assert.True(api.Api.ConnectionCount >= 1300, $"only {api.Api.ConnectionCount} connections are open");
+        // The oldest were evicted at the limit for one address.
+        Assert.True(api.Api.ConnectionCount >= 400, $"only {api.Api.ConnectionCount} connections are open");
         await Task.WhenAll(answers);
         times.Sort();
         TestContext.Current.TestOutputHelper?.WriteLine(

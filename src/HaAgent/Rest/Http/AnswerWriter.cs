@@ -23,6 +23,13 @@ internal sealed class AnswerWriter(PipeWriter wire, ReplyWriter form) : PipeWrit
     /// <summary>What goes out when Kestrel ends the request.</summary>
     public void Prepare(HttpReply answer, bool isHttp11) => (_answer, _isHttp11) = (answer, isHttp11);
 
+    /// <summary>Sends an error page now, for a request that Kestrel is about to drop without a reply.</summary>
+    public ValueTask<FlushResult> RefuseAsync(int code)
+    {
+        form.Write(wire, HttpReply.ErrorPage(code), isHttp11: false, keepOpen: false);
+        return wire.FlushAsync();
+    }
+
     public override Memory<byte> GetMemory(int sizeHint = 0) => _kestrels.GetMemory(sizeHint);
 
     public override Span<byte> GetSpan(int sizeHint = 0) => _kestrels.GetSpan(sizeHint);

@@ -1,15 +1,11 @@
-using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using HaAgent.Core.Settings;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Options;
 
 namespace HaAgent.Rest.Http;
@@ -29,12 +25,9 @@ internal sealed class HttpListener : IAsyncDisposable
     /// <summary>The rate at which a client must send or read once its time is up, in bytes a second. Slower ones are disconnected.</summary>
     private const int SlowestClient = 4096;
 
-    /// <summary>Far above what checks need and far below what memory allows.</summary>
-    private const int MaxConnections = 8192;
-
-    private readonly ConcurrentDictionary<HttpConnection, byte> _open = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly ConnectionParts _parts;
+    private readonly SocketTransport _transport;
     private readonly KestrelServer _kestrel;
 
     private HttpListener(int backlog, ConnectionParts parts, ILoggerFactory logs)
@@ -58,13 +51,11 @@ internal sealed class HttpListener : IAsyncDisposable
             },
         };
 
-        // Patroni's default backlog of 5 drops health checks when many come at once. A larger one costs nothing.
-        var transport = new SocketTransportFactory(
-            Options.Create(new SocketTransportOptions { Backlog = Math.Max(backlog, 512) }), logs);
-        _kestrel = new(Options.Create(options), transport, logs);
+        _transport = new(backlog, parts);
+        _kestrel = new(Options.Create(options), _transport, new KestrelLogs(logs, parts.Clock));
     }
 
-    public int ConnectionCount => _open.Count;
+    public int ConnectionCount => _transport.ConnectionCount;
 
     /// <summary>Where it listens, with the port that was given for 0.</summary>
     public IReadOnlyList<Uri> Addresses =>
@@ -92,7 +83,7 @@ internal sealed class HttpListener : IAsyncDisposable
             await listener._kestrel.StartAsync(new Application(), stop).ConfigureAwait(false);
             return listener;
         }
-        catch (Exception e) when (e is SocketException or IOException)
+        catch (Exception e) when (e is not OperationCanceledException)
         {
             await listener.DisposeAsync().ConfigureAwait(false);
             throw new ConfigurationException(
@@ -108,6 +99,7 @@ internal sealed class HttpListener : IAsyncDisposable
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(1));
         await _kestrel.StopAsync(patience.Token).ConfigureAwait(false);
         _kestrel.Dispose();
+        _transport.Dispose();
         _stop.Dispose();
     }
 
@@ -136,53 +128,24 @@ internal sealed class HttpListener : IAsyncDisposable
         endpoint.Use(http => connection => ServeAsync(connection, http));
     }
 
-    private async Task ServeAsync(ConnectionContext context, ConnectionDelegate http)
+    private Task ServeAsync(ConnectionContext context, ConnectionDelegate http)
     {
-        KeepAlive(context.Features.Get<IConnectionSocketFeature>()?.Socket);
-        var connection = new HttpConnection(context, _parts, _stop.Token);
+        var connection = new HttpConnection((ClientConnection)context, _parts, _stop.Token);
         context.Features.Set(connection);
-        _open.TryAdd(connection, 0);
-        if (_open.Count > MaxConnections)
-        {
-            // Close the connection that has been idle longest, not the new one: many idle connections must not lock out a health check.
-            _open.Keys.Where(other => other != connection).MinBy(other => other.WaitingSince)?.Abort();
-        }
-
-        try
-        {
-            await connection.RunAsync(http).ConfigureAwait(false);
-        }
-        finally
-        {
-            _open.TryRemove(connection, out _);
-        }
+        return connection.RunAsync(http);
     }
 
-    /// <summary>
-    /// A client whose host vanished is noticed within some seconds: idle 3 s, 3 probes, 10 s for unacknowledged data.
-    /// </summary>
-    private static void KeepAlive(Socket? socket)
+    /// <summary>Below the warning level, Kestrel logs the mistakes of clients, with stack traces.</summary>
+    private sealed class KestrelLogs(ILoggerFactory logs, TimeProvider clock) : ILoggerFactory
     {
-        const int tcpUserTimeout = 18; // linux/tcp.h
-        if (socket is null)
-        {
-            return;
-        }
+        public ILogger CreateLogger(string categoryName) =>
+            new ThrottledLogger(logs.CreateLogger(categoryName), clock, minimum: LogLevel.Warning);
 
-        try
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose()
         {
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 3);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 2);
-            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
-            if (OperatingSystem.IsLinux())
-            {
-                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, tcpUserTimeout, BitConverter.GetBytes(10_000));
-            }
-        }
-        catch (SocketException)
-        {
-            // It is closed already; the first read says so.
+            // The agent owns the log.
         }
     }
 

@@ -10,12 +10,19 @@ namespace HaAgent.Rest.Http;
 /// </remarks>
 internal sealed class RequestTarget
 {
-    private RequestTarget(string path, string firstSegment, ImmutableDictionary<string, string> query)
+    /// <summary>Further parameters are ignored: each takes many times the memory of its text.</summary>
+    private const int MaxParameters = 100;
+
+    private RequestTarget(string raw, string path, string firstSegment, ImmutableDictionary<string, string> query)
     {
+        Raw = raw;
         Path = path;
         FirstSegment = firstSegment;
         Query = query;
     }
+
+    /// <summary>The bytes as received, decoded as Latin-1.</summary>
+    public string Raw { get; }
 
     public string Path { get; }
 
@@ -48,7 +55,7 @@ internal sealed class RequestTarget
         path = CollapseLeadingSlashes(path);
         var name = path.TrimStart('/');
         var slash = name.IndexOf('/', StringComparison.Ordinal);
-        return new(path, slash >= 0 ? name[..slash] : name, ParseQuery(query));
+        return new(raw, path, slash >= 0 ? name[..slash] : name, ParseQuery(query));
     }
 
     private static string CollapseLeadingSlashes(string text)
@@ -85,7 +92,7 @@ internal sealed class RequestTarget
         }
 
         var parameters = ImmutableDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
-        foreach (var pair in query.Split('&'))
+        foreach (var pair in query.Split('&', MaxParameters + 1).Take(MaxParameters))
         {
             var equals = pair.IndexOf('=', StringComparison.Ordinal);
             if (equals < 0 || equals == pair.Length - 1)

@@ -33,16 +33,7 @@ internal sealed class RestRequest(IHttpRequestFeature read, RequestTarget target
     public CancellationToken Stop => connection.Stop;
 
     /// <summary>The whole body; null when it is larger than is taken.</summary>
-    /// <exception cref="BadHttpRequestException">It did not come, or not in time. Kestrel answers.</exception>
-    public async ValueTask<byte[]?> ReadBodyAsync()
-    {
-        if (ContentLength is not (>= 0 and <= MaxBody and var length))
-        {
-            return null;
-        }
-
-        var body = new byte[length];
-        await read.Body.ReadExactlyAsync(body, CancellationToken.None).ConfigureAwait(false);
-        return body;
-    }
+    /// <exception cref="BadHttpRequestException">It did not come, or not in time. The connection answers.</exception>
+    public async ValueTask<byte[]?> ReadBodyAsync() =>
+        ContentLength is >= 0 and <= MaxBody ? await connection.ReadBodyAsync(read.Body) : null;
 }

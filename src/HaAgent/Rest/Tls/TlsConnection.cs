@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using System.Net.Security;
 using System.Security.Authentication;
 
@@ -14,21 +13,14 @@ internal sealed class ClientStream(Stream plain) : SslStream(plain, leaveInnerSt
 }
 
 /// <summary>An encrypted connection over the bytes of a plain one.</summary>
-internal sealed class TlsConnection : IDuplexPipe, IAsyncDisposable
+internal sealed class TlsConnection : IAsyncDisposable
 {
     private readonly SslStream _stream;
 
-    private TlsConnection(SslStream stream)
-    {
-        _stream = stream;
-        // Wait for data with an empty buffer first, so that a silent connection uses no memory for one.
-        Input = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true, useZeroByteReads: true));
-        Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true));
-    }
+    private TlsConnection(SslStream stream) => _stream = stream;
 
-    public PipeReader Input { get; }
-
-    public PipeWriter Output { get; }
+    /// <summary>The decrypted data.</summary>
+    public Stream Stream => _stream;
 
     /// <summary>The client has shown a certificate, and it was found valid.</summary>
     public bool HasClientCertificate => _stream.RemoteCertificate is not null;
@@ -38,9 +30,9 @@ internal sealed class TlsConnection : IDuplexPipe, IAsyncDisposable
     /// <exception cref="IOException">The client went away.</exception>
     /// <exception cref="OperationCanceledException">It took too long, or the connection was aborted.</exception>
     public static async Task<TlsConnection> OpenAsync(
-        IDuplexPipe transport, SslServerAuthenticationOptions options, CancellationToken patience)
+        Stream transport, SslServerAuthenticationOptions options, CancellationToken patience)
     {
-        var stream = new ClientStream(new PipeStream(transport));
+        var stream = new ClientStream(transport);
         try
         {
             await stream.AuthenticateAsServerAsync(options, patience).ConfigureAwait(false);
@@ -63,8 +55,6 @@ internal sealed class TlsConnection : IDuplexPipe, IAsyncDisposable
     {
         try
         {
-            await Input.CompleteAsync().ConfigureAwait(false);
-            await Output.CompleteAsync().ConfigureAwait(false);
             await _stream.ShutdownAsync().ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // OpenSSL has exceptions of its own for a close message on a broken connection, some without a public name.
@@ -77,44 +67,5 @@ internal sealed class TlsConnection : IDuplexPipe, IAsyncDisposable
         {
             await _stream.DisposeAsync().ConfigureAwait(false);
         }
-    }
-
-    /// <summary>Both directions of a pipe as one stream. The pipe itself belongs to who made it.</summary>
-    private sealed class PipeStream(IDuplexPipe pipe) : Stream
-    {
-        private readonly Stream _input = pipe.Input.AsStream(leaveOpen: true);
-        private readonly Stream _output = pipe.Output.AsStream(leaveOpen: true);
-
-        public override bool CanRead => true;
-        public override bool CanSeek => false;
-        public override bool CanWrite => true;
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
-        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _input.ReadAsync(buffer, cancellationToken);
-
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-            _output.WriteAsync(buffer, cancellationToken);
-
-        public override Task FlushAsync(CancellationToken cancellationToken) => _output.FlushAsync(cancellationToken);
-
-        public override void Flush()
-        {
-            // Each write is flushed.
-        }
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
     }
 }

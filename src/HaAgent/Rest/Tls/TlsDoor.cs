@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using System.Net;
 using System.Security.Authentication;
 using HaAgent.Configuration.Options;
@@ -56,7 +55,8 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
 
     /// <summary>The handshake.</summary>
     /// <returns>Null: the client went away, or did not get in; it has been told by the protocol.</returns>
-    public async ValueTask<TlsConnection?> OpenAsync(TlsIdentity identity, IDuplexPipe transport, IPAddress? client, CancellationToken patience)
+    public async ValueTask<TlsConnection?> OpenAsync(
+        TlsIdentity identity, Stream transport, IPAddress? client, CancellationToken patience)
     {
         try
         {

@@ -1,0 +1,292 @@
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Sockets;
+using HaAgent.Core.Model;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace HaAgent.Rest.Http;
+
+/// <summary>An accepted socket, as Kestrel's transport connection.</summary>
+/// <remarks>
+/// Unlike Kestrel's socket transport, it neither reads ahead nor queues output, and continues on the REST thread after
+/// each wait. A socket error is not thrown. It aborts the connection, after which reads return 0 and writes do nothing.
+/// </remarks>
+internal sealed class ClientConnection : ConnectionContext
+{
+    /// <summary>Bytes of Kestrel's objects, the socket and one read buffer.</summary>
+    public const int BaseCost = 16 << 10;
+
+    /// <summary>Bytes that a TLS session or handshake adds, mostly in OpenSSL.</summary>
+    public const int TlsCost = 48 << 10;
+
+    /// <summary>Most replies fit, and then take one system call.</summary>
+    public const int WriteBufferSize = 16 << 10;
+
+    /// <summary>A received byte is held in a buffer, and again as a UTF-16 string or in the copy of a body.</summary>
+    private const int CostPerReceivedByte = 3;
+
+    /// <summary>So many received bytes are included in <see cref="TlsCost"/>.</summary>
+    private const int HandshakeBytes = 4 << 10;
+
+    /// <summary>Enough for a TLS handshake and a short request.</summary>
+    private const int HealthCheckTurns = 10;
+
+    private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Socket _socket;
+    private readonly ConnectionTable _table;
+    private readonly ConnectionTable.Entry _entry;
+    private readonly RestScheduler _scheduler;
+    private readonly ConnectionParts _parts;
+    private readonly TaskCompletionSource _aborted = new();
+    private int _fixedCost = BaseCost;
+    private long _requestBytes;
+    private long _previousRequestBytes;
+    private int _replyBytes;
+    private int _urgentTurns;
+    private long _lastActive;
+
+    /// <summary>Registers the connection, which may evict another one.</summary>
+    public ClientConnection(Socket socket, ConnectionTable table, RestScheduler scheduler, ConnectionParts parts)
+    {
+        (_socket, _table, _scheduler, _parts) = (socket, table, scheduler, parts);
+        RemoteEndPoint = socket.RemoteEndPoint;
+        Address = AddressOf(socket);
+        Stream = new SocketStream(this);
+        MarkActive();
+        _entry = table.Add(this);
+        _urgentTurns = _entry.IsAmongFirst ? HealthCheckTurns : 0;
+        Charge();
+    }
+
+    public override string ConnectionId { get; set; } = "rest";
+
+    public override IFeatureCollection Features { get; } = new FeatureCollection();
+
+    public override IDictionary<object, object?> Items { get; set; } = new ConnectionItems();
+
+    /// <summary><see cref="HttpConnection"/> sets it, on top of <see cref="Stream"/>, before Kestrel reads.</summary>
+    public override IDuplexPipe Transport { get; set; } = null!;
+
+    /// <inheritdoc cref="AddressOf"/>
+    public IPAddress Address { get; }
+
+    public Stream Stream { get; }
+
+    /// <summary>Completes when the socket is closed.</summary>
+    public Task Aborted => _aborted.Task;
+
+    public bool IsAborted => _aborted.Task.IsCompleted;
+
+    /// <summary>When the connection was accepted, or its last request or reply began.</summary>
+    public Instant LastActive => new(Volatile.Read(ref _lastActive));
+
+    /// <summary>The client's address. An IPv4 client of a dual-stack socket has its IPv4 address.</summary>
+    public static IPAddress AddressOf(Socket accepted)
+    {
+        var address = ((IPEndPoint)accepted.RemoteEndPoint!).Address; // accept has stored it
+        return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+    }
+
+    /// <summary>Await the result to continue on the REST thread.</summary>
+    /// <remarks>
+    /// Two kinds of work are urgent: that of an aborted connection, which frees memory, and the first request of an
+    /// address with few connections, which may be a health check.
+    /// </remarks>
+    public RestScheduler.Turn NextTurn()
+    {
+        var isUrgent = IsAborted || _urgentTurns > 0;
+        _urgentTurns = Math.Max(0, _urgentTurns - 1);
+        return _scheduler.NextTurn(isUrgent ? null : _entry.Client.Lane, this);
+    }
+
+    public void MarkActive() => Volatile.Write(ref _lastActive, Instant.Now(_parts.Clock).Ticks);
+
+    /// <inheritdoc cref="ConnectionTable.TryBeginAction"/>
+    public bool TryBeginAction(long bodyBytes = 0) => _table.TryBeginAction(_entry, bodyBytes);
+
+    public void EndAction() => _table.EndAction(_entry);
+
+    public void BeginTls()
+    {
+        _fixedCost += TlsCost;
+        _requestBytes = -HandshakeBytes;
+        Charge();
+    }
+
+    /// <summary>Ends the accounting of one request.</summary>
+    /// <param name="replyBytes">The length of the reply's body. It is charged while the client does not read.</param>
+    public void BeginReply(int replyBytes)
+    {
+        // Kestrel keeps the strings of a request until the next request replaces them.
+        (_previousRequestBytes, _requestBytes, _replyBytes) = (_requestBytes, 0, replyBytes);
+        _urgentTurns = 0;
+        MarkActive();
+        Charge();
+    }
+
+    public override void Abort(ConnectionAbortedException abortReason) => Abort();
+
+    /// <summary>Closes the socket now. May be called from any thread, and more than once.</summary>
+    public override void Abort()
+    {
+        if (!_aborted.TrySetResult())
+        {
+            return;
+        }
+
+        _table.Close(_entry);
+        _scheduler.Expedite(_entry.Client.Lane, this);
+        _socket.Dispose();
+    }
+
+    /// <summary>Sends FIN and, if the client may still be sending, discards its data for a short time.</summary>
+    /// <remarks>Closing with unread data resets the connection, and the client may lose the last reply.</remarks>
+    public async Task LingerAsync(CancellationToken stop)
+    {
+        const int discardSize = 4096;
+        try
+        {
+            if (IsAborted || (_socket.Available == 0 && _requestBytes < discardSize))
+            {
+                return;
+            }
+
+            _socket.Shutdown(SocketShutdown.Send);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            timeout.CancelAfter(LingerTimeout);
+            var discarded = new byte[discardSize];
+            while (await ReceiveAsync(discarded, timeout.Token) > 0)
+            {
+                // Only the end of the data matters.
+            }
+        }
+        catch (Exception e) when (IsSocketFailure(e) || e is OperationCanceledException)
+        {
+            // The client is gone, or has had its time.
+        }
+    }
+
+    public override ValueTask DisposeAsync()
+    {
+        Abort();
+        _table.Remove();
+        return base.DisposeAsync();
+    }
+
+    private static bool IsSocketFailure(Exception e) => e is SocketException or ObjectDisposedException;
+
+    private void Charge(int unsentBytes = 0)
+    {
+        var received = Math.Max(_requestBytes, _previousRequestBytes);
+        _table.Charge(_entry, _fixedCost + (received * CostPerReceivedByte) + unsentBytes);
+    }
+
+    private async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancel)
+    {
+        var count = await ReceiveAsync(buffer, cancel);
+        if (count > 0)
+        {
+            _requestBytes += count;
+            Charge();
+        }
+
+        return count;
+    }
+
+    private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancel)
+    {
+        // An empty read only waits for data. The read that follows it takes the turn.
+        var needsTurn = !buffer.IsEmpty;
+        try
+        {
+            return IsAborted ? 0 : await _socket.ReceiveAsync(buffer, cancel);
+        }
+        catch (Exception e) when (IsSocketFailure(e))
+        {
+            Abort();
+            return 0;
+        }
+        catch (OperationCanceledException)
+        {
+            needsTurn = true;
+            throw;
+        }
+        finally
+        {
+            if (needsTurn)
+            {
+                await NextTurn();
+            }
+        }
+    }
+
+    private async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancel)
+    {
+        try
+        {
+            while (!buffer.IsEmpty && !IsAborted)
+            {
+                var sending = _socket.SendAsync(buffer, cancel);
+                buffer = buffer[(sending.IsCompleted ? await sending : await WaitForSlowReaderAsync(sending))..];
+            }
+        }
+        catch (Exception e) when (IsSocketFailure(e))
+        {
+            Abort();
+        }
+    }
+
+    private async ValueTask<int> WaitForSlowReaderAsync(ValueTask<int> sending)
+    {
+        using var timeout = new CancellationTokenSource(_parts.Patience);
+        timeout.Token.Register(Abort);
+        Charge(unsentBytes: Math.Max(_replyBytes, WriteBufferSize));
+        try
+        {
+            return await sending;
+        }
+        finally
+        {
+            await NextTurn();
+            Charge();
+        }
+    }
+
+    private sealed class SocketStream(ClientConnection connection) : Stream
+    {
+        public override bool CanRead => true;
+        public override bool CanSeek => false;
+        public override bool CanWrite => true;
+        public override long Length => throw new NotSupportedException();
+
+        public override long Position
+        {
+            get => throw new NotSupportedException();
+            set => throw new NotSupportedException();
+        }
+
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            connection.ReadAsync(buffer, cancellationToken);
+
+        public override ValueTask WriteAsync(
+            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+            connection.WriteAsync(buffer, cancellationToken);
+
+        public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public override void Flush()
+        {
+            // Writes are not buffered.
+        }
+
+        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+        public override void SetLength(long value) => throw new NotSupportedException();
+    }
+}

@@ -1,0 +1,310 @@
+using System.Net;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Rest.Http;
+
+/// <summary>Bounds the memory, connections and concurrent actions of clients, per address and in total.</summary>
+/// <remarks>
+/// Each connection is charged for the memory that it holds. Above a limit, an existing connection of the largest
+/// consumer is evicted. Refusing the new connection instead would lock out health checks. See ADR 35.
+/// </remarks>
+internal sealed class ConnectionTable : IDisposable
+{
+    public const int MaxBytesPerAddress = 8 << 20;
+    public const int MaxBytes = 16 << 20;
+
+    /// <summary>Requests other than GET, HEAD and OPTIONS in progress. Each may call the DCS.</summary>
+    public const int MaxActionsPerAddress = 32;
+    public const int MaxActions = 64;
+
+    /// <summary>So many bytes of a body count as one more action, because parsed JSON is many times larger.</summary>
+    private const int BodyBytesPerAction = 64 << 10;
+
+    private const int MaxIdleCost = ClientConnection.BaseCost + (4 << 10);
+    private const int FewConnections = 4;
+    private const int MaxClosing = 256;
+    private const int DisplacementsPerPause = 16;
+    private const int NotablePeak = 2 << 20;
+
+    private static readonly TimeSpan CalmPeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<IPAddress, Client> _clients = [];
+    private readonly ReconnectLimiter _reconnects = new();
+    private readonly int _maxConnections;
+    private readonly ConnectionParts _parts;
+    private readonly Timer _calm;
+    private long _bytes;
+    private long _peak;
+    private int _open;
+    private int _closing;
+    private int _actions;
+    private int _displaced;
+    private bool _isAwaitingCalm;
+    private Instant? _warnedAt;
+
+    /// <param name="maxConnections">The number of file descriptors that clients may use.</param>
+    public ConnectionTable(int maxConnections, ConnectionParts parts)
+    {
+        _maxConnections = maxConnections;
+        _parts = parts;
+        _calm = new Timer(_ => ReleaseMemoryIfCalm());
+    }
+
+    /// <summary>Includes connections that are closed but not yet disposed.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _open + _closing;
+            }
+        }
+    }
+
+    /// <summary>Whether to leave new connections in the kernel's backlog for a moment.</summary>
+    /// <remarks>
+    /// Evicted connections hold memory until they are disposed. And when more addresses compete than fit, each
+    /// connection needs time to complete a request before later ones displace it.
+    /// </remarks>
+    public bool TakePause()
+    {
+        lock (_gate)
+        {
+            if (_displaced < DisplacementsPerPause)
+            {
+                return _closing > MaxClosing;
+            }
+
+            _displaced = 0;
+            return true;
+        }
+    }
+
+    /// <summary>Whether to close a new connection of this address at once.</summary>
+    public bool Refuses(IPAddress address)
+    {
+        lock (_gate)
+        {
+            return _reconnects.Refuses(address, Instant.Now(_parts.Clock));
+        }
+    }
+
+    /// <summary>Registers a connection. <see cref="Charge"/> then enforces the limits.</summary>
+    public Entry Add(ClientConnection connection)
+    {
+        lock (_gate)
+        {
+            if (!_clients.TryGetValue(connection.Address, out var client))
+            {
+                _clients[connection.Address] = client = new Client(connection.Address);
+            }
+
+            var entry = new Entry(connection, client) { IsAmongFirst = client.Open.Count < FewConnections };
+            client.Open.Add(entry);
+            _open++;
+            return entry;
+        }
+    }
+
+    /// <summary>Sets the memory that a connection holds, and evicts connections until the limits are met.</summary>
+    public void Charge(Entry entry, long bytes)
+    {
+        lock (_gate)
+        {
+            if (!entry.IsOpen)
+            {
+                return;
+            }
+
+            SetBytes(entry, bytes);
+            entry.Client.LastActive = entry.Connection.LastActive;
+        }
+
+        while (NextVictim(entry.Client) is { } victim)
+        {
+            victim.Connection.Abort();
+        }
+    }
+
+    /// <summary>Records that the socket is closed. May be called more than once.</summary>
+    public void Close(Entry entry)
+    {
+        lock (_gate)
+        {
+            MarkClosed(entry);
+        }
+    }
+
+    /// <summary>Records that a closed connection holds no memory any more.</summary>
+    public void Remove()
+    {
+        lock (_gate)
+        {
+            _closing--;
+        }
+    }
+
+    /// <returns>False if too many actions are in progress.</returns>
+    public bool TryBeginAction(Entry entry, long bodyBytes)
+    {
+        var count = 1 + (int)(bodyBytes / BodyBytesPerAction);
+        lock (_gate)
+        {
+            if (!entry.IsOpen || _actions + count > MaxActions || entry.Client.Actions + count > MaxActionsPerAddress)
+            {
+                return false;
+            }
+
+            entry.Actions = count;
+            entry.Client.Actions += count;
+            _actions += count;
+            return true;
+        }
+    }
+
+    /// <summary>Does nothing if the connection has no action in progress.</summary>
+    public void EndAction(Entry entry)
+    {
+        lock (_gate)
+        {
+            if (entry.Actions > 0)
+            {
+                entry.Client.Actions -= entry.Actions;
+                _actions -= entry.Actions;
+                entry.Actions = 0;
+                ForgetIfUnused(entry.Client);
+            }
+        }
+    }
+
+    public void Dispose() => _calm.Dispose();
+
+    private Entry? NextVictim(Client charged)
+    {
+        lock (_gate)
+        {
+            if (ClientOverLimit(charged) is not { } client)
+            {
+                return null;
+            }
+
+            var victim = client.Open.MinBy(entry => (entry.Actions, entry.Connection.LastActive))!; // not empty
+            _displaced += client.Open.Count == 1 ? 1 : 0;
+            var now = Instant.Now(_parts.Clock);
+            _reconnects.RecordEviction(client.Address, wasBusy: victim.Bytes > MaxIdleCost, now);
+            MarkClosed(victim);
+            Warn(client, now);
+            return victim;
+        }
+    }
+
+    private Client? ClientOverLimit(Client charged)
+    {
+        if (charged.Bytes > MaxBytesPerAddress && charged.Open.Count > 1)
+        {
+            return charged;
+        }
+
+        if (_open > _maxConnections || (_bytes > MaxBytes && _open > 1))
+        {
+            return _clients.Values
+                .Where(client => client.Open.Count > 0)
+                .MinBy(client => (-client.Weight, client.LastActive));
+        }
+
+        return null;
+    }
+
+    private void MarkClosed(Entry entry)
+    {
+        if (!entry.IsOpen)
+        {
+            return;
+        }
+
+        entry.IsOpen = false;
+        entry.Client.Open.Remove(entry);
+        _open--;
+        _closing++;
+        SetBytes(entry, 0);
+        ForgetIfUnused(entry.Client);
+    }
+
+    private void ForgetIfUnused(Client client)
+    {
+        if (client.Open.Count == 0 && client.Actions == 0)
+        {
+            _clients.Remove(client.Address);
+        }
+    }
+
+    private void SetBytes(Entry entry, long bytes)
+    {
+        entry.Client.Bytes += bytes - entry.Bytes;
+        _bytes += bytes - entry.Bytes;
+        entry.Bytes = bytes;
+        _peak = Math.Max(_peak, _bytes);
+        if (!_isAwaitingCalm && HasLoadEnded())
+        {
+            _isAwaitingCalm = true;
+            _calm.Change(CalmPeriod, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private bool HasLoadEnded() => _peak >= NotablePeak && _bytes <= _peak / 4;
+
+    private void ReleaseMemoryIfCalm()
+    {
+        lock (_gate)
+        {
+            _isAwaitingCalm = false;
+            if (!HasLoadEnded())
+            {
+                return;
+            }
+
+            _peak = _bytes;
+        }
+
+        _parts.ReleaseMemory();
+    }
+
+    private void Warn(Client client, Instant now)
+    {
+        if (_warnedAt is not { } last || now - last >= WarningInterval)
+        {
+            _warnedAt = now;
+            HttpLog.Evicting(_parts.Logger, client.Address, client.Open.Count + 1, _open + 1);
+        }
+    }
+
+    /// <summary>One client address. The table's lock guards it.</summary>
+    internal sealed class Client(IPAddress address)
+    {
+        public IPAddress Address => address;
+        public RestScheduler.Lane Lane { get; } = new();
+        public List<Entry> Open { get; } = [];
+        public long Bytes { get; set; }
+        public int Actions { get; set; }
+        public Instant LastActive { get; set; }
+
+        /// <summary>Rounded to idle connections: a short request must not make an address the largest.</summary>
+        public long Weight => (Bytes + (ClientConnection.BaseCost / 2)) / ClientConnection.BaseCost;
+    }
+
+    /// <summary>One connection. The table's lock guards it.</summary>
+    internal sealed class Entry(ClientConnection connection, Client client)
+    {
+        public ClientConnection Connection => connection;
+        public Client Client => client;
+        public long Bytes { get; set; }
+        public bool IsOpen { get; set; } = true;
+        public int Actions { get; set; }
+
+        /// <summary>Its address had few other connections when it was accepted.</summary>
+        public bool IsAmongFirst { get; init; }
+    }
+}

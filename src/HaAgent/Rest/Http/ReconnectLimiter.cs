@@ -1,0 +1,43 @@
+using System.Net;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Rest.Http;
+
+/// <summary>Stops evicted clients from reconnecting in a tight loop. Not thread-safe.</summary>
+/// <remarks>
+/// Admitting and evicting a connection costs far more than opening one. Without this limit, a reconnect storm keeps the
+/// kernel's backlog full, and health checks wait in it.
+/// </remarks>
+internal sealed class ReconnectLimiter
+{
+    private const int MaxAddresses = 4096;
+
+    // A token bucket, counted in time: 2,000 idle connections at once and 200 a second, or a tenth as many busy ones.
+    private static readonly TimeSpan MaxDebt = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IdleCost = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan BusyCost = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Penalty = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<IPAddress, Instant> _evictedAt = [];
+    private Instant _debtPaidAt;
+
+    /// <param name="wasBusy">The connection used TLS or sent more than a short request.</param>
+    public void RecordEviction(IPAddress address, bool wasBusy, Instant now)
+    {
+        var cost = wasBusy ? BusyCost : IdleCost;
+        var paidAt = (_debtPaidAt > now ? _debtPaidAt : now) + cost;
+        _debtPaidAt = Instant.Min(paidAt, now + MaxDebt + Penalty);
+        if (_evictedAt.Count >= MaxAddresses)
+        {
+            _evictedAt.Clear();
+        }
+
+        _evictedAt[address] = now;
+    }
+
+    /// <summary>Whether evictions are too frequent, and this address had one in the last second.</summary>
+    public bool Refuses(IPAddress address, Instant now) =>
+        _debtPaidAt - now > MaxDebt
+        && _evictedAt.TryGetValue(address, out var evictedAt)
+        && now - evictedAt < Penalty;
+}

@@ -1,0 +1,154 @@
+using System.Runtime.CompilerServices;
+
+namespace HaAgent.Rest.Http;
+
+/// <summary>Runs the work of the REST API on one dedicated thread, round-robin between client addresses.</summary>
+/// <remarks>
+/// The DCS client needs the thread pool to renew the lease, so REST load must not queue there. The thread has normal
+/// priority: it runs garbage collections and takes locks that the HA loop waits for. See ADR 35.
+/// </remarks>
+internal sealed class RestScheduler : IDisposable
+{
+    private readonly object _gate = new();
+    private readonly Queue<Lane> _ready = new();
+    private readonly Queue<Action> _urgent = new();
+    private bool _wasUrgent;
+    private bool _isDisposed;
+
+    public RestScheduler() => new Thread(Run) { IsBackground = true, Name = "haagent-rest" }.Start();
+
+    /// <summary>Await the result to continue on the REST thread, after the other lanes have had a turn.</summary>
+    /// <param name="lane">Null for urgent work, which does not wait for a round of all lanes.</param>
+    /// <param name="owner">Identifies the work for <see cref="Expedite"/>.</param>
+    public Turn NextTurn(Lane? lane, object owner) => new(this, lane, owner);
+
+    /// <summary>Makes the queued work of <paramref name="owner"/> urgent.</summary>
+    public void Expedite(Lane lane, object owner)
+    {
+        lock (_gate)
+        {
+            for (var left = lane.Work.Count; left > 0; left--)
+            {
+                var work = lane.Work.Dequeue();
+                if (work.Owner == owner)
+                {
+                    _urgent.Enqueue(work.Continuation);
+                }
+                else
+                {
+                    lane.Work.Enqueue(work);
+                }
+            }
+        }
+    }
+
+    /// <summary>The thread finishes the queued work and exits. Later work runs on the thread pool.</summary>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isDisposed = true;
+            Monitor.Pulse(_gate);
+        }
+    }
+
+    private void Post(Lane? lane, object owner, Action continuation)
+    {
+        lock (_gate)
+        {
+            if (_isDisposed)
+            {
+                ThreadPool.UnsafeQueueUserWorkItem(static run => run(), continuation, preferLocal: false);
+                return;
+            }
+
+            if (lane is null)
+            {
+                _urgent.Enqueue(continuation);
+            }
+            else
+            {
+                lane.Work.Enqueue((owner, continuation));
+                MarkReady(lane);
+            }
+
+            Monitor.Pulse(_gate);
+        }
+    }
+
+    private void MarkReady(Lane lane)
+    {
+        if (!lane.IsReady && lane.Work.Count > 0)
+        {
+            lane.IsReady = true;
+            _ready.Enqueue(lane);
+        }
+    }
+
+    private void Run()
+    {
+        // Continuations of async methods do not throw: they store an exception in their task.
+        while (Take() is { } continuation)
+        {
+            continuation();
+        }
+    }
+
+    private Action? Take()
+    {
+        lock (_gate)
+        {
+            while (true)
+            {
+                // Urgent work gets every other turn, so that it cannot starve the lanes.
+                _wasUrgent = _urgent.Count > 0 && (!_wasUrgent || _ready.Count == 0);
+                if (_wasUrgent)
+                {
+                    return _urgent.Dequeue();
+                }
+
+                if (_ready.TryDequeue(out var lane))
+                {
+                    lane.IsReady = false;
+                    if (lane.Work.TryDequeue(out var work))
+                    {
+                        MarkReady(lane);
+                        return work.Continuation;
+                    }
+                }
+                else if (_isDisposed)
+                {
+                    return null;
+                }
+                else
+                {
+                    Monitor.Wait(_gate);
+                }
+            }
+        }
+    }
+
+    /// <summary>The queued work of one client address. The scheduler's lock guards it.</summary>
+    internal sealed class Lane
+    {
+        public Queue<(object Owner, Action Continuation)> Work { get; } = new();
+
+        public bool IsReady { get; set; }
+    }
+
+    internal readonly struct Turn(RestScheduler scheduler, Lane? lane, object owner) : INotifyCompletion
+    {
+#pragma warning disable CA1822 // The await pattern requires instance members.
+        public bool IsCompleted => false;
+
+        public void GetResult()
+        {
+            // A turn has no result and cannot fail.
+        }
+#pragma warning restore CA1822
+
+        public Turn GetAwaiter() => this;
+
+        public void OnCompleted(Action continuation) => scheduler.Post(lane, owner, continuation);
+    }
+}

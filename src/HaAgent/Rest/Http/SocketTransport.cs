@@ -1,0 +1,143 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+
+namespace HaAgent.Rest.Http;
+
+/// <summary>Kestrel's transport: listens, accepts connections and owns what they share.</summary>
+internal sealed class SocketTransport(int backlog, ConnectionParts parts) : IConnectionListenerFactory, IDisposable
+{
+    /// <summary>With a short backlog, the kernel drops the SYN of a health check when many clients connect.</summary>
+    private const int MinBacklog = 4096;
+
+    /// <summary>Bytes in each direction. The kernel doubles the value; its own choice grows to megabytes.</summary>
+    private const int SocketBufferSize = 32 << 10;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+
+    private readonly RestScheduler _scheduler = new();
+
+    // The other half of the file descriptors is for the DCS, PostgreSQL, files and child processes.
+    private readonly ConnectionTable _table = new(parts.OpenFileLimit / 2, parts);
+    private readonly ConnectionParts _parts = parts;
+
+    public int ConnectionCount => _table.Count;
+
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        Socket? socket = null;
+        try
+        {
+            socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+            SetInheritedOptions(socket);
+            socket.Listen(Math.Max(backlog, MinBacklog));
+            return new(AcceptFrom(socket));
+        }
+        catch (SocketException e)
+        {
+            socket?.Dispose();
+            if (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+            {
+                // After any other exception, Kestrel falls back from all interfaces to IPv4 only.
+                throw new AddressInUseException(e.Message, e);
+            }
+
+            throw;
+        }
+    }
+
+    /// <param name="socket">A bound socket. The listener disposes it.</param>
+    public IConnectionListener AcceptFrom(Socket socket) => new Listener(socket, this);
+
+    public void Dispose()
+    {
+        _scheduler.Dispose();
+        _table.Dispose();
+    }
+
+    /// <summary>Sets the options that accepted sockets inherit.</summary>
+    private static void SetInheritedOptions(Socket socket)
+    {
+        const int tcpUserTimeout = 18; // linux/tcp.h
+        socket.NoDelay = true;
+        socket.ReceiveBufferSize = SocketBufferSize;
+        socket.SendBufferSize = SocketBufferSize;
+
+        // Detect a vanished host within seconds: idle 3 s, 3 probes, 10 s for unacknowledged data.
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 3);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 2);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+        socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, tcpUserTimeout, BitConverter.GetBytes(10_000));
+    }
+
+    private ClientConnection? Admit(Socket accepted)
+    {
+        if (_table.Refuses(ClientConnection.AddressOf(accepted)))
+        {
+            accepted.Dispose();
+            return null;
+        }
+
+        return new ClientConnection(accepted, _table, _scheduler, _parts);
+    }
+
+    /// <summary>Accepts on one pool thread at a time, so that the backlog does not wait for the REST thread.</summary>
+    private sealed class Listener(Socket socket, SocketTransport transport) : IConnectionListener
+    {
+        private volatile bool _isUnbound;
+
+        public EndPoint EndPoint { get; } = socket.LocalEndPoint!; // it is bound
+
+        /// <returns>Null after <see cref="UnbindAsync"/>.</returns>
+        /// <remarks>Never throws, because Kestrel would stop accepting for good.</remarks>
+        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+        {
+            var backoff = Pause;
+            while (!_isUnbound)
+            {
+                if (transport._table.TakePause())
+                {
+                    await Task.Delay(Pause, CancellationToken.None);
+                    continue;
+                }
+
+                try
+                {
+                    var accepted = await socket.AcceptAsync(CancellationToken.None);
+                    if (transport.Admit(accepted) is { } connection)
+                    {
+                        return connection;
+                    }
+                }
+                catch (SocketException e) when (e.SocketErrorCode is SocketError.ConnectionAborted)
+                {
+                    // The client left while it was in the backlog.
+                }
+                catch (Exception e) when (!_isUnbound)
+                {
+                    HttpLog.AcceptFailed(transport._parts.Logger, EndPoint, e.Message);
+                    await Task.Delay(backoff, CancellationToken.None);
+                    backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
+                }
+                catch (Exception e) when (e is SocketException or ObjectDisposedException)
+                {
+                    // The socket was closed by UnbindAsync.
+                }
+            }
+
+            return null;
+        }
+
+        public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => DisposeAsync();
+
+        public ValueTask DisposeAsync()
+        {
+            _isUnbound = true;
+            socket.Dispose();
+            return ValueTask.CompletedTask;
+        }
+    }
+}

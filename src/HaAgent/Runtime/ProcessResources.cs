@@ -1,0 +1,33 @@
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Runtime;
+
+/// <summary>The file descriptors and the memory of this process.</summary>
+internal static partial class ProcessResources
+{
+    private const int RlimitNofile = 7;
+
+    /// <summary>The soft limit on open files (<c>LimitNOFILE</c>, <c>ulimit -n</c>).</summary>
+    public static int OpenFileLimit()
+    {
+        const int usualLimit = 1024;
+        return GetLimit(RlimitNofile, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : usualLimit;
+    }
+
+    /// <summary>Returns unused memory to the kernel. Pauses all threads for some milliseconds.</summary>
+    /// <remarks>An idle agent allocates too little for a full collection, and would keep its peak size.</remarks>
+    public static void ReleaseMemory()
+    {
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        _ = TrimNativeHeap(0); // OpenSSL's sessions
+    }
+
+    [LibraryImport("libc", EntryPoint = "getrlimit")]
+    private static partial int GetLimit(int resource, out Limit limit);
+
+    [LibraryImport("libc", EntryPoint = "malloc_trim")]
+    private static partial int TrimNativeHeap(nuint keep);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct Limit(ulong Soft, ulong Hard);
+}

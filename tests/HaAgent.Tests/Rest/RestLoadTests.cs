@@ -1,0 +1,195 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using System.Text;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Node;
+using HaAgent.Rest;
+using HaAgent.Testing;
+using HaAgent.Testing.Etcd;
+using HaAgent.Tests.Given;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Tests.Rest;
+
+public class RestLoadTests
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Long enough that no connection of a test is closed for being idle.</summary>
+    private static readonly TimeSpan NoTimeout = TimeSpan.FromMinutes(5);
+
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task StopsReadingAndDisconnects_WhenClientDoesNotReadReplies()
+    {
+        await using var api = await RunningApi.StartAsync(patience: TimeSpan.FromSeconds(2));
+        using var socket = await api.ConnectAsync();
+        socket.SendBufferSize = 16 << 10;
+        var halfMegabyte = string.Concat(Enumerable.Repeat("GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n", 15_000));
+
+        await Assert.ThrowsAsync<SocketException>(() => socket.SendAsync(Encoding.ASCII.GetBytes(halfMegabyte)));
+        await AssertConnectionsAtMostAsync(api, 0);
+    }
+
+    [Fact]
+    public async Task EvictsOnlyTheFloodingAddress_WhenItExceedsItsLimit()
+    {
+        using var log = new WrittenLog();
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock), logs: log, patience: NoTimeout);
+        using var clients = new RawClients(api.Port);
+        var oldest = await clients.ConnectAsync(host: 2);
+        for (var i = 0; i < 600; i++)
+        {
+            await clients.ConnectAsync(host: 1);
+        }
+
+        Assert.Equal(200, await clients.AskAsync(host: 1));
+        await AssertConnectionsAtMostAsync(api, 513);
+        await oldest.SendAsync(Encoding.ASCII.GetBytes(RawClients.HealthCheck));
+        Assert.Equal(200, (await RunningApi.ReadToEndAsync(oldest)).Code);
+        Assert.Single(log.Of(LogLevel.Warning), line => line.Contains("of 127.1.0.1,", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task BoundsConnections_WhenManyAddressesConnect()
+    {
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), patience: NoTimeout);
+        using var clients = new RawClients(api.Port);
+        for (var host = 1; host <= 1100; host++)
+        {
+            await clients.ConnectAsync(host);
+        }
+
+        Assert.Equal(200, await clients.AskAsync(host: 2000));
+        await AssertConnectionsAtMostAsync(api, 1024);
+    }
+
+    [Theory]
+    [InlineData("GET /", 60_000, 50)]
+    [InlineData("PUT /config HTTP/1.0\r\nContent-Length: 1000000\r\n\r\n", 300_000, 10)]
+    public async Task KeepsFewerConnections_WhenTheyHoldUnfinishedRequests(string start, int padding, int expected)
+    {
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), patience: NoTimeout);
+        using var clients = new RawClients(api.Port);
+        for (var i = 0; i < 2 * expected; i++)
+        {
+            await clients.ConnectAsync(host: 1, start + new string('a', padding));
+        }
+
+        Assert.Equal(200, await clients.AskAsync(host: 2));
+        await AssertConnectionsAtMostAsync(api, expected);
+    }
+
+    [Fact]
+    public async Task BoundsTlsHandshakesInProgress()
+    {
+        using var folder = TempFolder.Create("tls");
+        var files = TestCertificates.Create(Path.Combine(folder.Path, "own"));
+        var tls = new RestTlsOptions(
+            files.ServerCertificate, files.ServerKey, null, null, null, ClientVerification.None);
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls }, patience: NoTimeout);
+        using var clients = new RawClients(api.Port);
+        for (var i = 0; i < 200; i++)
+        {
+            await clients.ConnectAsync(host: 1, "\u0016\u0003\u0001");
+        }
+
+        Assert.Equal(200, (await SecureClient.AskAsync(api, RawClients.HealthCheck))?.Code);
+        await AssertConnectionsAtMostAsync(api, 128);
+    }
+
+    [Fact]
+    public async Task AcceptsTheLargestBody()
+    {
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        var answer = await api.SendBodyAsync("PUT", "/config", "{\"ttl\":30}".PadRight(1 << 20));
+        Assert.Equal(200, answer.Code);
+    }
+
+    [Fact]
+    public async Task RefusesABody_WhenItHasTooManyValues()
+    {
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        var body = $"{{\"x\":[{string.Join(',', Enumerable.Repeat(0, 10_001))}]}}";
+        Assert.Equal(413, (await api.SendBodyAsync("PUT", "/config", body)).Code);
+        Assert.Empty(api.Store.Writes);
+    }
+
+    /// <summary>The DCS client renews the lease on the thread pool.</summary>
+    [Theory]
+    [InlineData("\r\n")]
+    [InlineData("Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")]
+    public async Task TakesNoThreadOfThePool_WhenHandlersBlock(string requestEnd)
+    {
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        using var clients = new RawClients(api.Port);
+        using var release = new ManualResetEventSlim();
+        var threads = new ConcurrentQueue<(int Id, bool IsOfPool)>();
+        api.Mailbox.Posted += () =>
+        {
+            threads.Enqueue((Environment.CurrentManagedThreadId, Thread.CurrentThread.IsThreadPoolThread));
+            release.Wait(Timeout, Stop);
+        };
+        var request = "POST /reload HTTP/1.1\r\nHost: a\r\nConnection: close\r\n" + requestEnd;
+        var answers = new List<Task<RawAnswer>>();
+        for (var host = 1; host <= Mailbox.Capacity; host++)
+        {
+            answers.Add(RunningApi.ReadToEndAsync(await clients.ConnectAsync(host, request)));
+        }
+
+        await Eventually.HoldsAsync("a handler to block", Timeout, () => !threads.IsEmpty, Stop);
+        release.Set();
+
+        Assert.All(await Task.WhenAll(answers), answer => Assert.Equal(202, answer.Code));
+        Assert.False(Assert.Single(threads.Distinct()).IsOfPool);
+    }
+
+    [Fact]
+    public async Task StillLogsAcceptedActions_WhenRefusedOnesFloodTheLog()
+    {
+        using var log = new WrittenLog();
+        var options = RunningApi.Options with { Allowlist = ["127.1.0.2/32"] };
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), options, log);
+        using var clients = new RawClients(api.Port);
+        for (var i = 0; i < 150; i++)
+        {
+            Assert.Equal(403, await clients.AskAsync(host: 1, "POST /reload HTTP/1.0\r\n\r\n"));
+        }
+
+        Assert.Equal(202, await clients.AskAsync(host: 2, "POST /reload HTTP/1.0\r\n\r\n"));
+        var lines = log.Of(LogLevel.Information);
+        Assert.Equal(100, lines.Count(line => line.Contains("from 127.1.0.1: 403", StringComparison.Ordinal)));
+        Assert.Contains(lines, line => line.Contains("from 127.1.0.2: 202", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task MovesToTheNewAddress_WhenItBecomesFreeAfterTheReload()
+    {
+        using var log = new WrittenLog();
+        var clock = RunningApi.Clock;
+        var inputs = new RestInputs(
+            Nodes.Self, "demo", new StatusBoard(), new StoreInMemory(), new ServerThatAnswers(clock),
+            new Mailbox(clock), clock, log, () => 0, () => 0);
+        var published = new ConcurrentQueue<string>();
+        await using var service = new RestService(inputs, RunningApi.Options, published.Enqueue);
+        await service.StartAsync(Stop);
+        var port = Ports.Lease();
+        var moved = RunningApi.Options with { ListenPort = port, ConnectAddress = $"127.0.0.1:{port}" };
+
+        await using (await RunningApi.StartAsync(options: moved))
+        {
+            await service.ApplyAsync(moved, Stop);
+            Assert.DoesNotContain(moved.ApiUrl, published);
+        }
+
+        await Eventually.HoldsAsync("the new address", Timeout, () => published.Contains(moved.ApiUrl), Stop);
+        using var clients = new RawClients(port);
+        Assert.Equal(200, await clients.AskAsync(host: 1, "GET /liveness HTTP/1.0\r\n\r\n"));
+    }
+
+    private static Task<TimeSpan> AssertConnectionsAtMostAsync(RunningApi api, int limit) =>
+        Eventually.HoldsAsync($"at most {limit} connections", Timeout, () => api.Api.ConnectionCount <= limit, Stop);
+}
