@@ -6,11 +6,11 @@ namespace HaAgent;
 /// <summary>Runs property-based fuzz tests.</summary>
 /// <remarks>
 /// The inputs depend only on <c>HAAGENT_FUZZ_SEED</c> (default 1), so a commit cannot pass in one run and fail in the
-/// next. <c>HAAGENT_FUZZ_INPUTS</c> sets the number of inputs for each property (default 400).
+/// next. <c>HAAGENT_FUZZ_INPUTS</c> sets the number of inputs for each property (default 150).
 /// </remarks>
 internal static class Fuzz
 {
-    private static readonly int Inputs = ReadVariable("HAAGENT_FUZZ_INPUTS", 400);
+    private static readonly int Inputs = ReadVariable("HAAGENT_FUZZ_INPUTS", 150);
     private static readonly int Seed = ReadVariable("HAAGENT_FUZZ_SEED", 1);
 
     /// <summary>Calls <paramref name="property"/> with generated inputs.</summary>

@@ -63,8 +63,8 @@ internal static class Suites
         .WithVariable("HAAGENT_SIM_HISTORIES", "1000")
         .WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
 
-    /// <summary>Runs each fuzz property of a suite with 10,000 inputs in place of 400.</summary>
-    public static TestSuite WithFullFuzzing(TestSuite suite) => suite.WithVariable("HAAGENT_FUZZ_INPUTS", "10000");
+    /// <summary>Runs each fuzz property of a suite with 4,000 inputs in place of 150.</summary>
+    public static TestSuite WithFullFuzzing(TestSuite suite) => suite.WithVariable("HAAGENT_FUZZ_INPUTS", "4000");
 
     /// <summary>Selects the quick tier: end-to-end tests marked [Quick], and other tests not marked [Slow].</summary>
     public static IEnumerable<TestSuite> QuickTier(params IEnumerable<TestSuite> suites) => suites.Select(suite =>

@@ -51,7 +51,7 @@ internal sealed class TierVerbs
     {
         AddBuildSteps();
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
-        AddTests("integration", after: ["unit"], Suites.IntegrationTests);
+        AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(Suites.WithFullFuzzing));
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
         AddTests("end-to-end", after: ["newest-etcd", "publish"], Suites.NativeEndToEnd);
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
