@@ -19,9 +19,8 @@ public class ReloadSignalTests : ClusterTest
         // Each request keeps its place in the queue while its write waits for etcd.
         var at = TimeProvider.System.GetUtcNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm:sszzz", null);
         Cluster.Store.Members[0].Freeze();
-        var requests = Enumerable.Range(0, 20)
-            .Select(_ => leader.Rest.PostAsync("/switchover", new() { ["leader"] = leader.Name, ["scheduled_at"] = at }))
-            .ToList();
+        var body = new JsonObject { ["leader"] = leader.Name, ["scheduled_at"] = at };
+        var requests = Enumerable.Range(0, 20).Select(_ => leader.Rest.PostAsync("/switchover", body)).ToList();
         var refused = await await Task.WhenAny(requests);
         Assert.Contains("Too many requests", refused.Body, StringComparison.Ordinal);
 

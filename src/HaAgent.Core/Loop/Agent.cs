@@ -197,8 +197,7 @@ public sealed class Agent : IDisposable
             next = Instant.Min(next, Now + UntilItStreams);
         }
 
-        if (_cycle.LastView is { } seen
-            && _faults.Evaluate("the next probe of the standbys", () => SyncView.LookAgainAfter(seen), null) is { } pause)
+        if (_faults.Evaluate("the next probe of the standbys", StandbyProbeDelay, fallback: null) is { } pause)
         {
             _parts.Postgres.ProbeSoon();
             next = Instant.Min(next, Now + pause);
@@ -242,6 +241,8 @@ public sealed class Agent : IDisposable
     /// <summary>When a restart is scheduled that the last turn did not find due. The wall clock may be set meanwhile: each tick looks again.</summary>
     private Instant ScheduleInstant() =>
         _cycle.LastView is { } seen && _node.State.ScheduledRestart is { } plan && plan.At > seen.Utc ? seen.InstantOf(plan.At) : Instant.Never;
+
+    private TimeSpan? StandbyProbeDelay() => _cycle.LastView is { } seen ? SyncView.LookAgainAfter(seen) : null;
 
     private void Reschedule(Instant now)
     {
