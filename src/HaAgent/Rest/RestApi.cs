@@ -196,7 +196,7 @@ internal sealed class RestApi : IAsyncDisposable
         };
         var listener = await HttpListener.StartAsync(
             (options.ListenHost, options.ListenPort), options.RequestQueueSize, parts, _inputs.Logs, stop);
-        RestLog.Listening(_logger, string.Join(", ", listener.Addresses));
+        RestLog.Listening(_logger, string.Join(", ", listener.Addresses.Select(url => $"{url.Host}:{url.Port}")));
         return listener;
     }
 
