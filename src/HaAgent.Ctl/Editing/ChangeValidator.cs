@@ -29,23 +29,25 @@ internal static class ChangeValidator
             ctl.Log.Warning($"The configuration still has an invalid setting: {setting.Message}");
         }
 
-        if (ChangedParameters(changes) is { Count: > 0 } parameters)
+        if (SettingsForMembers(changes) is { Count: > 0 } settings)
         {
-            await AskMembersAsync(ctl, cluster, new() { ["postgresql"] = parameters }, stop).ConfigureAwait(false);
+            await AskMembersAsync(ctl, cluster, settings, stop).ConfigureAwait(false);
         }
     }
 
     private static CtlException Rejection(string lines) => new($"The configuration was not changed:\n{lines}");
 
-    private static JsonObject ChangedParameters(JsonObject changes)
+    /// <summary>The changes that only a member can judge: parameters, and commands that it may forbid.</summary>
+    private static JsonObject SettingsForMembers(JsonObject changes)
     {
         var changed = new JsonObject();
         foreach (var (name, value) in changes["postgresql"] as JsonObject ?? [])
         {
-            var holdsParameters = name == "recovery_conf" || name.StartsWith("parameters", StringComparison.Ordinal);
-            if (holdsParameters && value is JsonObject section && section.Any(pair => pair.Value is not null))
+            var setsParameters = HoldsParameters(name) && value is JsonObject map && map.Any(p => p.Value is not null);
+            var alone = new JsonObject { ["postgresql"] = new JsonObject { [name] = value?.DeepClone() } };
+            if (setsParameters || CommandSettings.In(alone).Any())
             {
-                changed[name] = section.DeepClone();
+                changed[name] = value?.DeepClone();
             }
         }
 
@@ -54,8 +56,9 @@ internal static class ChangeValidator
 
     /// <summary>This host may have no PostgreSQL, so a member checks the parameters against its catalog.</summary>
     private static async Task AskMembersAsync(
-        CtlContext ctl, ClusterState cluster, JsonObject body, CancellationToken stop)
+        CtlContext ctl, ClusterState cluster, JsonObject settings, CancellationToken stop)
     {
+        var body = new JsonObject { ["postgresql"] = settings };
         var failures = new List<string>();
         foreach (var member in MemberSelection.LeaderFirst(cluster).Where(RunsHaAgent))
         {
@@ -74,8 +77,14 @@ internal static class ChangeValidator
         }
 
         var reason = failures.Count == 0 ? "no member runs HaAgent" : string.Join("; ", failures);
-        ctl.Log.Warning($"The PostgreSQL parameters could not be checked against a server's catalog ({reason})");
+        if (settings.Any(pair => HoldsParameters(pair.Key)))
+        {
+            ctl.Log.Warning($"The PostgreSQL parameters could not be checked against a server's catalog ({reason})");
+        }
     }
+
+    private static bool HoldsParameters(string key) =>
+        key == "recovery_conf" || key.StartsWith("parameters", StringComparison.Ordinal);
 
     private static bool RunsHaAgent(Member member) => StoredJson.Object(member.Raw).ContainsKey("haagent");
 

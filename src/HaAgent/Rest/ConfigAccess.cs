@@ -32,11 +32,9 @@ internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, Co
                 + "Send it back exactly as GET /config shows it, or send the real value");
         }
 
-        var forbidden = CommandSetting.Names(Policy.ForbiddenIn(wanted).Where(setting => !setting.IsIn(stored)));
-        if (forbidden.Length > 0)
+        if (WhyForbidden(stored, wanted) is { } why)
         {
-            return HttpReply.Text(403, $"{forbidden} can run commands or load code, and haagent.commands_from_dcs is "
-                + "false. Set it in the local configuration of each member");
+            return HttpReply.Text(403, why);
         }
 
         var changed = MayChangeCommands ? "" : CommandSetting.Names(CommandSettings.Changed(stored, wanted));
@@ -48,5 +46,15 @@ internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, Co
         }
 
         return null;
+    }
+
+    /// <returns>A sentence that names the new settings that this member would ignore; null if there are none.</returns>
+    public string? WhyForbidden(JsonObject? stored, JsonObject wanted)
+    {
+        var forbidden = CommandSetting.Names(Policy.ForbiddenIn(wanted).Where(setting => !setting.IsIn(stored)));
+        return forbidden.Length == 0
+            ? null
+            : $"{forbidden} can run commands or load code, and haagent.commands_from_dcs is false. "
+                + "Set it in the local configuration of each member";
     }
 }

@@ -21,15 +21,21 @@ internal sealed class ConfigValidator(Func<IParameterCatalog?> catalog)
 
     /// <summary><c>POST /check-config</c>: validates a whole or partial document, and writes nothing.</summary>
     /// <returns>200 if it is valid, 422 with one line for each invalid setting, 503 without a catalog.</returns>
-    public ValueTask<HttpReply> CheckAsync(JsonElement body, CancellationToken stop)
+    public ValueTask<HttpReply> CheckAsync(JsonElement body, ConfigAccess access)
     {
+        var document = DynamicDocument.Parse(body) ?? [];
+        if (access.WhyForbidden(stored: null, document) is { } why)
+        {
+            return new(HttpReply.Text(422, why));
+        }
+
         if (catalog() is not { } known)
         {
             return new(HttpReply.Text(503, "This member has not read the parameter catalog of its server yet"));
         }
 
         // Not 400: the caller must be able to tell this verdict from a request that was not understood.
-        var invalid = CheckedConfig.Of(DynamicDocument.Parse(body) ?? [], catalog: known).Invalid;
+        var invalid = CheckedConfig.Of(document, catalog: known).Invalid;
         return new(Rejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid"));
     }
 

@@ -86,7 +86,7 @@ internal sealed class RestRouter(
             (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false).ConfigureAwait(false),
             (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true).ConfigureAwait(false),
             (_, "check-promotion") => await operators.CheckPromotionAsync(request.Stop).ConfigureAwait(false),
-            (_, "check-config") => await WithBodyAsync(request, config.Validator.CheckAsync).ConfigureAwait(false),
+            (_, "check-config") => await CheckConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
             (_, "reload") => operators.Reload(),
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"), // and nothing else, as everywhere but on Windows
             (_, "failsafe") => await failsafe.AnswerAsync(request, access).ConfigureAwait(false),
@@ -98,6 +98,9 @@ internal sealed class RestRouter(
 
     private ValueTask<HttpReply> PutConfigAsync(RestRequest request, ConfigAccess access) =>
         WithBodyAsync(request, (body, stop) => config.PutAsync(body, access, stop));
+
+    private ValueTask<HttpReply> CheckConfigAsync(RestRequest request, ConfigAccess access) =>
+        WithBodyAsync(request, (body, _) => config.Validator.CheckAsync(body, access));
 
     private static async ValueTask<HttpReply> WithBodyAsync(
         RestRequest request, Func<System.Text.Json.JsonElement, CancellationToken, ValueTask<HttpReply>> act)

@@ -114,6 +114,17 @@ public class CommandSettingsTests
     }
 
     [Fact]
+    public async Task FailsTheCheckOfEditConfig_WhenCommandsFromTheDcsAreForbidden()
+    {
+        await using var api = await StartAsync(more: "haagent: {commands_from_dcs: false}");
+
+        var answer = await api.SendBodyAsync("POST", "/check-config", Callback);
+
+        Assert.Equal(422, answer.Code);
+        Assert.Contains("haagent.commands_from_dcs", answer.Body, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task IgnoresTheSwitch_WhenItIsInTheDynamicConfiguration()
     {
         await using var api = await StartAsync();
