@@ -22,9 +22,12 @@ public class PromoteClusterTests : ClusterTest
         await source.LoseHostAsync();
         await AssertRefusedAsync(west, "a loss cannot be ruled out");
 
+        // The source first starts in recovery. It already sends the rows then, but would write no shutdown checkpoint.
         source.Start();
+        await Eventually.HoldsAsync("the source is primary again", Patience, () => source.IsWritableAsync());
+        await source.QueryAsync("CREATE TABLE restarted ()");
         await Eventually.HoldsAsync("the standby leader has caught up", Patience, async () =>
-            await standby.QueryAsync($"SELECT count(*) = {Rows} FROM t") == "t");
+            await standby.QueryAsync("SELECT to_regclass('restarted') IS NOT NULL") == "t");
         await source.StopAsync(Patience);
         (await west.Ctl.RunAsync(["promote-cluster", "--force"])).OrThrow();
 
