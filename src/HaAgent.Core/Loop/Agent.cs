@@ -170,6 +170,7 @@ public sealed class Agent : IDisposable
         _node.Apply(new Woken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _nameIsTaken)));
         var until = _cycle.Run(isTick, _nextTick);
         KeepGuard();
+        FollowLoweredLoopWait();
         _meter.CycleEnded(Now - now);
         if (_node.ExitCode is not null)
         {
@@ -253,6 +254,15 @@ public sealed class Agent : IDisposable
 
         var next = _nextTick + LoopWait;
         _nextTick = next > now ? next : now + LoopWait;
+    }
+
+    /// <summary>A tick that was planned with a longer <c>loop_wait</c> must not let the member key expire.</summary>
+    private void FollowLoweredLoopWait()
+    {
+        if (_cycle.LastView?.Settings is { } times && _nextTick - Now > times.LoopWait + times.RetryTimeout)
+        {
+            _nextTick = Now;
+        }
     }
 
     private TimeSpan LoopWait => (_cycle.LastView?.Settings ?? _parts.Settings.Current).LoopWait;

@@ -1,0 +1,14 @@
+namespace HaAgent.Core.Tests.Loop;
+
+public class LoopWaitTests
+{
+    [Fact]
+    public void TicksAgain_WhenLongLoopWaitIsCorrected()
+    {
+        using var node = new VirtualNode("""{"ttl":86400,"loop_wait":86000}""").Started();
+
+        node.Time.Run(TimeSpan.FromMinutes(1), () => node.Store.Write("""{"ttl":30,"loop_wait":10}"""));
+
+        Assert.InRange(node.Board.Latest!.NextRun - node.Time.Now, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+    }
+}
