@@ -65,6 +65,9 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         /// <summary>Far enough below the 64 levels that the JSON parser reads.</summary>
         private const int DeepestValue = 24;
 
+        /// <summary>The loop checks each new document, and <see cref="Find"/> makes that quadratic in this.</summary>
+        private const int MostKeys = 1000;
+
         public List<InvalidSetting> Invalid { get; } = [];
 
         public JsonObject Repair(
@@ -128,6 +131,11 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             if (!IsCleanText(path[^1]) || (!hasCheckedChildren && !IsClean(value, DeepestValue)))
             {
                 return new(path, null, $"must be valid Unicode without NUL, nested at most {DeepestValue} levels deep");
+            }
+
+            if (hasCheckedChildren && value is JsonObject { Count: > MostKeys })
+            {
+                return new(path, null, $"must have at most {MostKeys} keys");
             }
 
             if (value is null)

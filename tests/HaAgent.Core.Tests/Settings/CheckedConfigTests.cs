@@ -74,6 +74,21 @@ public class CheckedConfigTests
     public void KeepsSlots_ThatAnInvalidSettingMayMean(string json, string? name) =>
         Assert.Equal([new KeptSlot(name)], Check(json).Annotate(HaSettings.Default, hasLastGood: true).KeptSlots);
 
+    [Theory]
+    [InlineData(1000, true)]
+    [InlineData(1001, false)]
+    public void KeepsTheLastGoodSection_WhenItHasTooManyKeys(int count, bool isValid)
+    {
+        const string LastGood = """{"postgresql":{"parameters":{"a.b":1}}}""";
+        var parameters = string.Join(',', Enumerable.Range(0, count).Select(i => $"\"a.b{i}\":1"));
+        var stored = LastGood.Replace("\"a.b\":1", parameters, StringComparison.Ordinal);
+
+        var result = Check(stored, LastGood);
+
+        Assert.Equal(isValid ? [] : ["postgresql.parameters"], result.Invalid.Select(setting => setting.Key));
+        Assert.Equal(isValid ? stored : LastGood, JsonText.Compact(result.Document));
+    }
+
     [Fact]
     public void KeepsThePrimary_WithTheLongestTimes()
     {
