@@ -32,6 +32,9 @@ internal static partial class DynamicSchema
     private static readonly SettingRule Slot = new SettingRule(
         "must be a mapping with type: physical, or with type: logical, database and plugin", IsSlot).OrEmpty();
 
+    private static readonly SettingRule RemoteSlot =
+        new SettingRule("must be the name of a slot or of a member", IsName) { ShowsValue = true }.OrBlank();
+
     private static readonly SettingRule Parameters = Mapping(ParameterRule);
 
     /// <summary>The rule for a top-level key.</summary>
@@ -110,7 +113,7 @@ internal static partial class DynamicSchema
     {
         "host" => ListOf("must be host names or IP addresses, separated by commas", IsHost),
         "port" => ListOf("must be port numbers from 1 to 65535, separated by commas", IsPort),
-        "primary_slot_name" => new SettingRule($"must be {SlotName}", IsSlotName) { ShowsValue = true }.OrBlank(),
+        "primary_slot_name" => RemoteSlot,
         "recovery_min_apply_delay" => Integer(0, int.MaxValue, "of ms, or a time such as 5min, ", "ms").OrBlank(),
         "restore_command" or "archive_cleanup_command" => Text,
         "create_replica_methods" => TextOrList,
@@ -156,7 +159,7 @@ internal static partial class DynamicSchema
     private static bool IsPort(string port) => port.All(char.IsAsciiDigit) && port[0] != '0'
         && ValueParsers.Integer(port) <= ushort.MaxValue;
 
-    private static bool IsSlotName(JsonNode value) => PermanentSlot.IsValidName(ValueParsers.Text(value) ?? "");
+    private static bool IsName(JsonNode value) => ValueParsers.Text(value) is { } text && PrintableText.IsName(text);
 
     private static bool IsSlot(JsonNode value) => DescribesSlot(value) && PermanentSlot.Read("", value) is not null;
 

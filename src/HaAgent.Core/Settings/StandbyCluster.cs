@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
@@ -25,8 +26,14 @@ public sealed record StandbyCluster(string Address, string? Slot)
     /// <param name="document">The dynamic configuration.</param>
     /// <returns>Null: this is a cluster with a primary of its own.</returns>
     public static StandbyCluster? Read(JsonObject document) => In(document) is { } section
-        ? new(AddressIn(section), ValueParsers.Text(section["primary_slot_name"]) is { Length: > 0 } slot ? slot : null)
+        ? new(AddressIn(section), SlotIn(section))
         : null;
+
+    /// <summary>Patroni converts the value as it converts a member's name: <c>DC-2</c> means <c>dc_2</c>.</summary>
+    private static string? SlotIn(JsonObject section) =>
+        section["primary_slot_name"] is var name && Truthy.Is(name) && ValueParsers.Text(name) is { } text
+            ? new NodeName(text).SlotName()
+            : null;
 
     /// <summary>One port counts for all hosts. Without a host the remote primary is on this one.</summary>
     private static string AddressIn(JsonObject section)

@@ -12,6 +12,7 @@ public class CheckedConfigTests
     [InlineData("""{"standby_cluster":"","slots":[],"ignore_slots":{},"postgresql":null,"synchronous_mode":null}""")]
     [InlineData("""{"standby_cluster":{"host":"a, fd00::1","port":"1,2","primary_slot_name":"","x":1}}""")]
     [InlineData("""{"standby_cluster":{"host":"","port":null,"restore_command":"cp","recovery_min_apply_delay":""}}""")]
+    [InlineData("""{"standby_cluster":{"host":"a","primary_slot_name":"DC-2"}}""")]
     [InlineData("""{"slots":{"a":null,"b":{"database":"d","plugin":"p","cluster_type":"primary"}}}""")]
     [InlineData("""{"postgresql":{"pg_hba":"a\nb","basebackup":["verbose",{"max-rate":"1M"}],"recovery_conf":{}}}""")]
     [InlineData("""{"postgresql":{"create_replica_methods":["m"],"m":{"command":"m 'a b'","keep_data":true}}}""")]

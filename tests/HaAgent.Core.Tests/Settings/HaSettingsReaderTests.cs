@@ -155,6 +155,7 @@ public class Ha_settings
     [InlineData("""{"host":"h"}""", "h:5432", null)]
     [InlineData("""{"host":"h","port":"5433","primary_slot_name":"dr"}""", "h:5433", "dr")]
     [InlineData("""{"host":"h, 10.0.0.2,fd00::1","port":"5433,5434","primary_slot_name":""}""", "h:5433,10.0.0.2:5434,[fd00::1]:5434", null)]
+    [InlineData("""{"host":"h","primary_slot_name":"DC-2"}""", "h:5432", "dc_2")]
     [InlineData("""{"port":5433}""", "localhost:5433", null)]
     [InlineData("""{"restore_command":"cp /archive/%f %p"}""", "", null)]
     public void Know_whom_a_standby_cluster_follows(string section, string address, string? slot) => Assert.Equal(
