@@ -16,6 +16,7 @@ public class DynamicConfigFuzzTests
         new("fsync", "bool", null, null, null, [], "sighup"),
         new("block_size", "integer", null, "8192", "8192", [], "internal"),
         new("ext.max", "integer", null, "1", "9", [], "user"),
+        new("ext.log_level", "enum", null, null, null, ["debug2", "log"], "user"),
         .. EffectivePostgresql.ControlledParameters
             .Concat(["archive_command", "unix_socket_directories", "data_directory", "hot_standby_feedback"])
             .Select(name => new ParameterRow(name, "string", null, null, null, [], "postmaster")),
@@ -29,6 +30,7 @@ public class DynamicConfigFuzzTests
     [InlineData("block_size", "8192", "is read-only")]
     [InlineData("wrok_mem", "1MB", "is not a parameter of this PostgreSQL version")]
     [InlineData("ext.max", "10", "must be a number from 1 to 9")]
+    [InlineData("ext.log_level", "debug", null)]
     [InlineData("ext.other", "x", null)]
     [InlineData("standby_mode", "on", null)]
     [InlineData("WORK_MEM", "1GB", null)]

@@ -183,7 +183,10 @@ internal sealed class ParameterCatalog : IParameterCatalog
     private static bool IsAmong(ParameterRow row, string value)
     {
         var takesBooleans = row.Values.Contains("on") && row.Values.Contains("off");
-        return row.Values.Contains(value, StringComparer.OrdinalIgnoreCase)
+
+        // pg_settings does not list this alias of a log level.
+        var isDebug = row.Values.Contains("debug2") && value.Equals("debug", StringComparison.OrdinalIgnoreCase);
+        return isDebug || row.Values.Contains(value, StringComparer.OrdinalIgnoreCase)
             || (takesBooleans && ValueParsers.Bool(value) is not null);
     }
 
