@@ -114,6 +114,9 @@ internal enum PostgresCapability
 
     /// <summary>Passwords are kept for SCRAM unless told otherwise; before, for md5.</summary>
     ScramByDefault,
+
+    /// <summary><c>idle_session_timeout</c> is a parameter.</summary>
+    IdleSessionTimeout,
 }
 
 /// <summary>All knowledge of versions: from which major version on, and before which.</summary>
@@ -132,6 +135,7 @@ internal static class CapabilityTable
         (PostgresCapability.SslCrlDirectory, 14, Open),
         (PostgresCapability.SslNegotiation, 17, Open),
         (PostgresCapability.ScramByDefault, 14, Open),
+        (PostgresCapability.IdleSessionTimeout, 14, Open),
     ];
 
     /// <summary>

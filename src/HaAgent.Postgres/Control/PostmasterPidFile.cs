@@ -17,12 +17,16 @@ internal sealed record PostmasterPidFile(
 {
     public const string Name = "postmaster.pid";
 
+    /// <summary>The server's major version, from <c>PG_VERSION</c> beside this file; may be unknown.</summary>
+    public PostgresVersion Version { get; init; }
+
     /// <summary>Null when the file is missing or holds no pid (it is just being written).</summary>
     public static PostmasterPidFile? TryRead(string dataDirectory)
     {
         try
         {
-            return TryParse(File.ReadAllLines(Path.Combine(dataDirectory, Name)));
+            var file = TryParse(File.ReadAllLines(Path.Combine(dataDirectory, Name)));
+            return file is null ? null : file with { Version = ReadVersion(dataDirectory) };
         }
         catch (FileNotFoundException)
         {
@@ -54,6 +58,19 @@ internal sealed record PostmasterPidFile(
         return new(Math.Abs(pid), pid < 0, startedAt, port, Line(4), Line(5), status);
 
         string Line(int index) => index < lines.Length ? lines[index].Trim() : "";
+    }
+
+    private static PostgresVersion ReadVersion(string dataDirectory)
+    {
+        try
+        {
+            var text = File.ReadAllText(Path.Combine(dataDirectory, "PG_VERSION"));
+            return PostgresVersion.TryParse(text, out var version) ? version : PostgresVersion.Unknown;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return PostgresVersion.Unknown;
+        }
     }
 }
 

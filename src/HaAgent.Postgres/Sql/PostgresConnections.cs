@@ -27,6 +27,12 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         builder.Options =
             string.Create(
                 CultureInfo.InvariantCulture, $"-c search_path=pg_catalog -c statement_timeout={statementTimeoutMs}");
+        if (running?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
+        {
+            // The probe's connection is idle between ticks. Without answers, not even a corrected value is applied.
+            builder.Options += " -c idle_session_timeout=0";
+        }
+
         return Build(builder, current.Local.Superuser);
     }
 
