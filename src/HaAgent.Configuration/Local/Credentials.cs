@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
 
 namespace HaAgent.Configuration.Local;
 

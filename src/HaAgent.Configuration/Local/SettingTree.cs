@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;

@@ -1,3 +1,4 @@
+using HaAgent.Configuration.Options;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;

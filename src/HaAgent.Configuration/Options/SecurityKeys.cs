@@ -17,19 +17,10 @@ internal static class SecurityKeys
 
     private static readonly string[] AgentKeys = [CommandPolicy.AllowUnauthenticatedKey, CommandPolicy.FromDcsKey];
 
-    private static readonly string[] Stems =
-    [
-        "auth", "allow", "whitelist", "deny", "verif", "cert", "key", "pass", "user", "credential", "tls", "ssl",
-        "command",
-    ];
+    private static readonly string[] AccessWords =
+        ["allow", "whitelist", "deny", "verif", "key", "pass", "user", "credential", "command"];
 
-    /// <summary>Whether a key is a security setting, or was probably meant to be one.</summary>
-    private static bool Resembles(string key)
-    {
-        var letters = Letters(key);
-        return Stems.Any(stem => letters.Contains(stem, StringComparison.Ordinal))
-            || RestKeys.Concat(AgentKeys).Any(known => IsNear(key, known));
-    }
+    private static readonly string[] Sections = ["restapi", "haagent"];
 
     /// <exception cref="ConfigurationException">The first such key.</exception>
     public static void Check(JsonObject root)
@@ -52,7 +43,7 @@ internal static class SecurityKeys
     /// <exception cref="ConfigurationException">The first security setting that only a hidden variable has.</exception>
     public static void CheckHiddenVariables(JsonObject hidden, JsonObject inline, string inlineName)
     {
-        foreach (var section in (string[])["restapi", "haagent"])
+        foreach (var section in Sections)
         {
             var keys = (hidden[section] as JsonObject ?? []).Select(pair => pair.Key).Where(Resembles);
             if (keys.FirstOrDefault(key => (inline[section] as JsonObject)?[key] is null) is { } lost)
@@ -62,6 +53,11 @@ internal static class SecurityKeys
             }
         }
     }
+
+    /// <summary>Whether a key is a security setting, or was probably meant to be one.</summary>
+    private static bool Resembles(string key) =>
+        KeySpelling.SoundsLikeSecurity(key, AccessWords)
+        || KeySpelling.Correct(key, RestKeys.Concat(AgentKeys)) is not null;
 
     private static void CheckSection(string name, JsonNode? section, string[] known)
     {
@@ -82,30 +78,11 @@ internal static class SecurityKeys
     };
 
     private static bool IsMisspeltSection(string key, JsonNode? value) =>
-        key is not ("restapi" or "haagent")
-        && (IsNear(key, "restapi") || IsNear(key, "haagent"))
+        !Sections.Contains(key)
+        && KeySpelling.Correct(key, Sections) is not null
         && value is JsonObject section
         && section.Any(pair => Resembles(pair.Key));
 
-    private static ConfigurationException Unknown(string path) => new(path, null,
+    private static ConfigurationException Unknown(string path) => new(KeySpelling.NameIn(path), null,
         "looks like a security setting, but is unknown here. Check its spelling and indentation, or remove it.");
-
-    private static string Letters(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant();
-
-    private static bool IsNear(string key, string known) => IsWithin(Letters(key), Letters(known), edits: 2);
-
-    /// <summary>Whether the Levenshtein distance is at most <paramref name="edits"/>.</summary>
-    private static bool IsWithin(ReadOnlySpan<char> a, ReadOnlySpan<char> b, int edits)
-    {
-        var common = a.CommonPrefixLength(b);
-        a = a[common..];
-        b = b[common..];
-        if (a.IsEmpty || b.IsEmpty)
-        {
-            return a.Length + b.Length <= edits;
-        }
-
-        var left = edits - 1;
-        return left >= 0 && (IsWithin(a[1..], b, left) || IsWithin(a, b[1..], left) || IsWithin(a[1..], b[1..], left));
-    }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;

@@ -34,6 +34,8 @@ public sealed class RestSecurityTests : IDisposable
     [InlineData("alowlist: [db1]", "restapi.alowlist")]
     [InlineData("whitelist: [db1]", "restapi.whitelist")]
     [InlineData("verify_clients: required", "restapi.verify_clients")]
+    [InlineData("atuh: 'admin:hunter2'", "restapi.atuh")]
+    [InlineData("'auth:admin:hunter2': null", "restapi.auth")]
     [InlineData("crtfile: /a.crt", "restapi.crtfile")]
     [InlineData("allowlist: null", "restapi.allowlist")]
     [InlineData("allowlist: []", "restapi.allowlist")]

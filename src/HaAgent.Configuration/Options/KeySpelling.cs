@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 
-namespace HaAgent.Configuration.Local;
+namespace HaAgent.Configuration.Options;
 
 /// <summary>Recognizes unknown keys that were meant as a security setting.</summary>
 /// <remarks>
@@ -32,10 +32,12 @@ internal static class KeySpelling
         return hasValue && !known.Contains(key) && (Correct(key, known) is not null || SoundsLikeSecurity(key));
     }
 
-    public static bool SoundsLikeSecurity(string key)
+    /// <param name="moreWords">Lower-case words that indicate a security setting in this section only.</param>
+    public static bool SoundsLikeSecurity(string key, params string[] moreWords)
     {
         var name = Normalize(NameIn(key));
-        return !Harmless.Contains(name) && SecurityWords.Any(word => name.Contains(word, StringComparison.Ordinal));
+        return !Harmless.Contains(name)
+            && SecurityWords.Concat(moreWords).Any(word => name.Contains(word, StringComparison.Ordinal));
     }
 
     /// <summary>The key without a value that has become part of it, as in <c>{password:secret}</c>.</summary>
