@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Settings;
 
@@ -63,12 +64,13 @@ internal static class ConfigurationFiles
             throw Unreadable(file, unreadable);
         }
 
-        return AsMap(Yaml11.Parse(text, file), file);
+        return Parse(text, file);
     }
 
-    /// <exception cref="ConfigurationException">Not a map.</exception>
-    public static JsonObject AsMap(JsonNode? document, string name) =>
-        document as JsonObject ?? throw new ConfigurationException($"invalid config file {name}");
+    /// <exception cref="ConfigurationException">Malformed, or not a map.</exception>
+    public static JsonObject Parse(string text, string name) =>
+        Yaml11.Parse(text, name, SecurityKeys.CheckRepeatedSection) as JsonObject
+        ?? throw new ConfigurationException($"invalid config file {name}");
 
     private static byte[] Bytes(string file)
     {

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Model;
 using HaAgent.Core.Replication;
 using HaAgent.Core.Settings;
@@ -162,7 +161,7 @@ public sealed class LocalConfiguration
             return overlay.Patch;
         }
 
-        var inline = ConfigurationFiles.AsMap(Yaml11.Parse(text, overlay.InlineName), overlay.InlineName);
+        var inline = ConfigurationFiles.Parse(text, overlay.InlineName);
         RefuseHiddenTls(overlay, inline);
         return inline;
     }

@@ -20,6 +20,10 @@ internal static class SecurityKeys
     private static readonly string[] AccessWords =
         ["allow", "whitelist", "deny", "verif", "key", "pass", "user", "credential", "command"];
 
+    /// <summary>No other section has keys with these names.</summary>
+    private static readonly string[] Restrictions =
+        ["allowlist", "allowlist_include_members", "verify_client", CommandPolicy.FromDcsKey];
+
     private static readonly string[] Sections = ["restapi", "haagent"];
 
     /// <exception cref="ConfigurationException">The first such key.</exception>
@@ -31,9 +35,14 @@ internal static class SecurityKeys
         CheckSection("haagent", root["haagent"], AgentKeys);
         foreach (var (key, value) in root)
         {
-            if (IsMisplaced(key, restapi) || IsMisspeltSection(key, value))
+            if (IsMisplaced(key, restapi) || IsDottedPath(key) || IsMisspeltSection(key, value))
             {
                 throw Unknown(key);
+            }
+
+            if (StrayKey(key, value, root) is { } stray)
+            {
+                throw Unknown($"{key}.{stray}");
             }
         }
     }
@@ -45,14 +54,30 @@ internal static class SecurityKeys
     {
         foreach (var section in Sections)
         {
-            var keys = (hidden[section] as JsonObject ?? []).Select(pair => pair.Key).Where(Resembles);
-            if (keys.FirstOrDefault(key => (inline[section] as JsonObject)?[key] is null) is { } lost)
+            if (LostKey(hidden[section], inline[section]) is { } lost)
             {
                 throw new ConfigurationException($"{section}.{lost}", null,
                     $"its environment variable has no effect while {inlineName} is set. Move the setting there.");
             }
         }
     }
+
+    /// <summary>Of two sections with one name, YAML keeps the last. A security setting must not vanish so.</summary>
+    /// <exception cref="ConfigurationException">The first security setting that only the earlier one has.</exception>
+    public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
+    {
+        var holdsSecurity = Sections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
+        if (holdsSecurity && LostKey(earlier, later) is { } lost)
+        {
+            throw new ConfigurationException($"{name}.{KeySpelling.NameIn(lost)}", null,
+                $"has no effect, because a second {name} section replaces this one. Merge the two sections.");
+        }
+    }
+
+    private static string? LostKey(JsonNode? replaced, JsonNode? inForce) => (replaced as JsonObject ?? [])
+        .Where(pair => pair.Value is not null && (inForce as JsonObject)?[pair.Key] is null)
+        .Select(pair => pair.Key)
+        .FirstOrDefault(Resembles);
 
     /// <summary>Whether a key is a security setting, or was probably meant to be one.</summary>
     private static bool Resembles(string key) =>
@@ -76,6 +101,22 @@ internal static class SecurityKeys
         "authentication" or "auth" => !restapi.ContainsKey("authentication") && !restapi.ContainsKey("auth"),
         _ => (RestKeys.Contains(key) || AgentKeys.Contains(key)) && !restapi.ContainsKey(key),
     };
+
+    /// <summary><c>restapi.allowlist: ...</c>, as the manual names it. In YAML that is one unknown key.</summary>
+    private static bool IsDottedPath(string key) =>
+        key.Split('.', 2) is [var section, var setting] && Sections.Contains(section) && Resembles(setting);
+
+    /// <summary>A restriction that is in another section only, as after appending it to the file.</summary>
+    private static string? StrayKey(string name, JsonNode? section, JsonObject root)
+    {
+        if (name is "tags" || Sections.Contains(name) || section is not JsonObject settings)
+        {
+            return null;
+        }
+
+        return Restrictions.FirstOrDefault(key =>
+            settings.ContainsKey(key) && !Sections.Any(own => (root[own] as JsonObject)?.ContainsKey(key) == true));
+    }
 
     private static bool IsMisspeltSection(string key, JsonNode? value) =>
         !Sections.Contains(key)

@@ -22,16 +22,18 @@ public static class Yaml11
 
     /// <param name="text">One document; may be empty.</param>
     /// <param name="source">File or variable name, for messages.</param>
+    /// <param name="onRepeatedKey">Gets a top-level key that occurs again, its earlier value and its new one.</param>
     /// <returns>Null for an empty document and for <c>null</c>.</returns>
     /// <exception cref="ConfigurationException">Malformed: the text names source, line and column.</exception>
-    public static JsonNode? Parse(string text, string source)
+    public static JsonNode? Parse(
+        string text, string source, Action<string, JsonNode?, JsonNode?>? onRepeatedKey = null)
     {
         text = text.TrimStart('\ufeff');
         RequirePrintable(text, source);
         var events = new Parser(new Scanner(new StringReader(text), skipComments: true));
         try
         {
-            return new YamlReader(events).ReadDocument();
+            return new YamlReader(events, onRepeatedKey).ReadDocument();
         }
         catch (YamlException malformed)
         {

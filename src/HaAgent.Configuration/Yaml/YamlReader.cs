@@ -6,7 +6,7 @@ using YamlDotNet.Core.Events;
 namespace HaAgent.Configuration.Yaml;
 
 /// <summary>One pass over the events of one document.</summary>
-internal sealed class YamlReader(Parser events)
+internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNode?>? onRepeatedKey)
 {
     private readonly Dictionary<AnchorName, (JsonNode? Node, YamlScalarKind Kind)> _anchors = [];
     private readonly HashSet<AnchorName> _open = [];
@@ -119,6 +119,11 @@ internal sealed class YamlReader(Parser events)
         var map = new JsonObject();
         foreach (var (key, value) in merged.Concat(own))
         {
+            if (depth == 0 && map.TryGetPropertyValue(key, out var earlier))
+            {
+                onRepeatedKey?.Invoke(key, earlier, value);
+            }
+
             map[key] = value?.Parent is null ? value : value.DeepClone();
         }
 

@@ -67,6 +67,10 @@ public sealed class RestSecurityTests : IDisposable
     [InlineData("authentication: {username: admin, password: hunter2}", "authentication")]
     [InlineData("rest_api: {auth: 'admin:hunter2'}", "rest_api")]
     [InlineData("commands_from_dcs: false", "commands_from_dcs")]
+    [InlineData("restapi.auth: 'admin:hunter2'", "restapi.auth")]
+    [InlineData("haagent.commands_from_dcs: false", "haagent.commands_from_dcs")]
+    [InlineData("watchdog: {mode: 'off', allowlist: [db1]}", "watchdog.allowlist")]
+    [InlineData("api: {verify_client: required}", "api.verify_client")]
     [InlineData("haagent: {command_from_dcs: false}", "haagent.command_from_dcs")]
     [InlineData("haagent: {commands_from_dcs: never}", "haagent.commands_from_dcs")]
     [InlineData("haagent: {allow_unauthenticated_commands: null}", "haagent.allow_unauthenticated_commands")]
@@ -92,6 +96,18 @@ public sealed class RestSecurityTests : IDisposable
         var refusal = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(null, environment));
         Assert.Equal("restapi.allowlist", refusal.Setting);
     }
+
+    [Theory]
+    [InlineData("auth: 'admin:hunter2'", "restapi: {listen: '127.0.0.1:0'}", "restapi.auth")]
+    [InlineData("", "ctl: {cacert: /ca.crt}\nctl: {insecure: false}", "ctl.cacert")]
+    public void RefusesARepeatedSection_WhenItDropsASecuritySetting(string restapi, string more, string setting) =>
+        Assert.Equal(setting, Assert.Throws<ConfigurationException>(() => Load(restapi, more)).Setting);
+
+    [Theory]
+    [InlineData("restapi: {listen: '127.0.0.1:0', allowlist: [db2]}")]
+    [InlineData("defaults: &defaults {allowlist: [db2]}\nrestapi: {listen: '127.0.0.1:0', <<: *defaults}")]
+    public void UsesTheLastSection_WhenItRepeatsTheSecuritySettings(string more) =>
+        Assert.Equal("db2", Assert.Single(RestApiOptions.Read(Load("allowlist: [db1]", more).Root).Allowlist));
 
     [Fact]
     public void ReadsTheOldFormForTheServerAndItsClients()
