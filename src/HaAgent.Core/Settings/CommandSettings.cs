@@ -28,7 +28,7 @@ public static partial class CommandSettings
     {
         var isPromotion = after[StandbySection] is null;
         var removed = In(before)
-            .Where(setting => !setting.IsIn(after))
+            .Where(setting => !setting.IsIn(after) || Spellings(setting, after) > Spellings(setting, before))
             .Where(setting => !(isPromotion && setting.Path[0] == StandbySection));
         return In(after).Where(setting => !setting.IsIn(before)).Concat(removed);
     }
@@ -59,6 +59,10 @@ public static partial class CommandSettings
 
     internal static bool IsParameterSection(string key) =>
         key is "parameters" or "parameters_primary" or "parameters_replica" or "parameters_standby_leader";
+
+    /// <summary>Parameter names ignore case, so <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>.</summary>
+    private static int Spellings(CommandSetting setting, JsonObject? document) => (setting.SectionIn(document) ?? [])
+        .Count(pair => pair.Key.Equals(setting.Path[^1], StringComparison.OrdinalIgnoreCase));
 
     private static IEnumerable<CommandSetting> Find(JsonObject section, ImmutableArray<string> sectionPath)
     {

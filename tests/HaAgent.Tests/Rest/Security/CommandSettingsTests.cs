@@ -80,6 +80,15 @@ public class CommandSettingsTests
     }
 
     [Fact]
+    public async Task RefusesAPut_WhenAnotherSpellingRemovesACommand()
+    {
+        await using var api = await StartAsync();
+        var body = Stored.Replace("%f\"}},", "%f\",\"ARCHIVE_COMMAND\":null}},", StringComparison.Ordinal);
+        Assert.Equal(403, (await api.SendBodyAsync("PUT", "/config", body)).Code);
+        Assert.Empty(api.Store.Writes);
+    }
+
+    [Fact]
     public async Task WritesAPutOverTheCheckedVersion_WhenTheCallerMayNotChangeCommands()
     {
         await using var api = await StartAsync();
