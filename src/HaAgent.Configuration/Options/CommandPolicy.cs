@@ -6,7 +6,9 @@ namespace HaAgent.Configuration.Options;
 /// <summary>Where <see cref="CommandSettings"/> may come from. Read from the local configuration only.</summary>
 public sealed record CommandPolicy
 {
-    internal const string AllowUnauthenticatedKey = "allow_unauthenticated_commands";
+    /// <summary>Only the refusal of an unprotected API names this key. <c>haagentctl</c> relies on that.</summary>
+    public const string AllowUnauthenticatedKey = "allow_unauthenticated_commands";
+
     internal const string FromDcsKey = "commands_from_dcs";
 
     /// <summary>

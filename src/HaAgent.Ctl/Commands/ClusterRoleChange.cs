@@ -1,7 +1,10 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Store;
@@ -51,18 +54,20 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
             await PromotionLossCheck.RequireNoLossAsync(ctl, store, leader, stop).ConfigureAwait(false);
         }
 
-        await SendAsync(leader, name, standby, stop).ConfigureAwait(false);
+        await SendAsync(store, leader, name, standby, stop).ConfigureAwait(false);
         await AwaitAsync(store, leader, stop).ConfigureAwait(false);
         ctl.Terminal.Out.Write(MemberTable.Render(await store.ReadAsync(stop).ConfigureAwait(false), name));
     }
 
-    private async Task SendAsync(Member leader, string name, JsonObject? standby, CancellationToken stop)
+    private async Task SendAsync(
+        IClusterStore store, Member leader, string name, JsonObject? standby, CancellationToken stop)
     {
         var body = new JsonObject { ["standby_cluster"] = standby };
         var answer = await ctl.Api.SendAsync(HttpMethod.Patch, leader, "config", body, MemberApi.Promptly, stop).ConfigureAwait(false);
         var refusal = answer switch
         {
             ApiAnswer.Answered { Code: 200 } => null,
+            ApiAnswer.Answered denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(store, body, stop),
             ApiAnswer.Answered(var code, var text) => string.Create(CultureInfo.InvariantCulture, $"status code={code}, ({text})"),
             ApiAnswer.Unreachable(var why) => why,
             ApiAnswer.Silent silent => $"{silent.Why}: see show-config",
@@ -72,6 +77,32 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
         {
             throw new CtlException($"Failed to {verb} {name} cluster: {refusal}");
         }
+    }
+
+    /// <summary>Any other refusal is deliberate, such as that of an allowlist, and is not bypassed.</summary>
+    private static bool IsFromUnprotectedApi(ApiAnswer.Answered answer) =>
+        answer.Code == 403 && answer.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
+
+    /// <summary>Applies the patch as <c>edit-config</c> would.</summary>
+    /// <returns>Why it was not written; null if it was.</returns>
+    private async Task<string?> WriteToDcsAsync(IClusterStore store, JsonObject patch, CancellationToken stop)
+    {
+        var cluster = await store.ReadAsync(stop);
+        if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
+        {
+            return "the config key is missing or unreadable";
+        }
+
+        var after = before.DeepClone().AsObject();
+        MergePatch.Apply(after, patch);
+        await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop);
+        return await store.WriteConfigAsync(JsonText.Compact(after), stored.Version, stop) switch
+        {
+            WriteOutcome.Written => null,
+            WriteOutcome.Refused => "the configuration was changed concurrently: try again",
+            WriteOutcome.Denied => "the DCS is out of space, or its user may not write the config key",
+            _ => "the DCS did not confirm the change: see show-config",
+        };
     }
 
     private async Task AwaitAsync(IClusterStore store, Member before, CancellationToken stop)

@@ -42,7 +42,7 @@ internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, Co
         {
             return HttpReply.Text(403, $"{changed} can run commands or load code, so an unprotected API accepts a "
                 + "change only from loopback. Use haagentctl edit-config, or set restapi.authentication, "
-                + "restapi.allowlist or haagent.allow_unauthenticated_commands");
+                + $"restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}");
         }
 
         return null;
