@@ -88,11 +88,13 @@ internal sealed class AccessRules
             return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
         }
 
-        // Credentials and the allowlist also identify a leader whose source address is translated.
-        var isIdentified = RequiresCredentials
-            || (_allowlist.IsConfigured && !_allowlist.AdmitsEverybody)
+        // Credentials and the allowlist also identify a leader whose source address is translated. An unprotected API
+        // lets anybody block a failover with a pause, so there the check could only lock out such a leader.
+        var isAdmitted = !IsProtected
+            || RequiresCredentials
+            || _allowlist.IsConfigured
             || await _members.IsSourceOfAsync(request.RemoteAddress, urls, request.Stop).ConfigureAwait(false);
-        return isIdentified
+        return isAdmitted
             ? null
             : HttpReply.Text(403, $"Access is denied: {request.RemoteAddress} is not an address of this member");
     }

@@ -23,13 +23,10 @@ public class FailsafeCallerTests
         Assert.Equal(0, _promises);
     }
 
-    [Theory]
-    [InlineData("allowlist_include_members: true")]
-    [InlineData("allowlist: [0.0.0.0/0]")]
-    [InlineData("")]
-    public async Task Refuses_WhenAMembersNameComesFromAnotherAddress(string restapi)
+    [Fact]
+    public async Task Refuses_WhenAMembersNameComesFromAnotherAddress()
     {
-        await using var api = await StartAsync(restapi, Replica(leaderHost: Elsewhere));
+        await using var api = await StartAsync("allowlist_include_members: true", Replica(leaderHost: Elsewhere));
         Assert.Equal(403, (await AskAsync(api, "n2")).Code);
         Assert.Equal(0, _promises);
     }
@@ -74,14 +71,14 @@ public class FailsafeCallerTests
     {
         var member = new Member { Name = Nodes.Other, ConnUrl = $"postgres://{SecuredApi.ExternalAddress()}:5432/d" };
         var status = Replica(leaderHost: Elsewhere).WithCluster(cluster => cluster with { Members = [member] });
-        await using var api = await StartAsync("", status);
+        await using var api = await StartAsync("allowlist_include_members: true", status);
         Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
     }
 
     [Fact]
     public async Task Accepts_WhenAMemberOnThisHostPublishesAnotherLoopbackAddress()
     {
-        await using var api = await StartAsync("", Replica(leaderHost: "127.0.1.1"));
+        await using var api = await StartAsync("allowlist_include_members: true", Replica(leaderHost: "127.0.1.1"));
         api.Source = null;
         Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
     }
@@ -89,7 +86,9 @@ public class FailsafeCallerTests
     [Theory]
     [InlineData(SecuredApi.Password)]
     [InlineData("allowlist: [SOURCE]")]
-    public async Task AcceptsALeaderBehindNat_WhenItHasThePasswordOrIsInTheAllowlist(string restapi)
+    [InlineData("allowlist: [0.0.0.0/0]")]
+    [InlineData("")]
+    public async Task AcceptsALeaderBehindNat_UnlessOnlyMemberAddressesProtectTheApi(string restapi)
     {
         restapi = restapi.Replace("SOURCE", SecuredApi.ExternalAddress().ToString(), StringComparison.Ordinal);
         await using var api = await StartAsync(restapi, Replica(leaderHost: Elsewhere));
