@@ -81,6 +81,22 @@ public sealed class HttpListenerTests : IDisposable
     }
 
     [Fact]
+    public async Task AcceptsTheFirstActionOfAnAddress_WhenOthersHaveReachedTheTotalLimit()
+    {
+        await using var listener = await StartAsync(Parts);
+        using var clients = new RawClients(listener.Addresses[0].Port);
+        for (var i = 0; i < ConnectionTable.MaxActions; i++)
+        {
+            await clients.ConnectAsync(host: 1 + (i % 4), Action);
+        }
+
+        await Eventually.HoldsAsync("all to wait", Timeout, () => _waiting == ConnectionTable.MaxActions, Stop);
+        Assert.Equal(503, await clients.AskAsync(host: 1, Action));
+        Assert.Equal(200, await clients.AskAsync(host: 9, "POST /body HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}"));
+        _reply.SetResult(HttpReply.Status(200));
+    }
+
+    [Fact]
     public async Task RefusesALargeBodySooner_ThanASmallOne()
     {
         await using var listener = await StartAsync(Parts);

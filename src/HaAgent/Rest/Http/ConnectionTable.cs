@@ -17,6 +17,9 @@ internal sealed class ConnectionTable : IDisposable
     public const int MaxActionsPerAddress = 32;
     public const int MaxActions = 64;
 
+    /// <summary>For the first small action of an address: a refused <c>POST /failsafe</c> demotes the leader.</summary>
+    private const int ReservedActions = 64;
+
     /// <summary>So many bytes of a body count as one more action, because parsed JSON is many times larger.</summary>
     private const int BodyBytesPerAction = 64 << 10;
 
@@ -153,7 +156,9 @@ internal sealed class ConnectionTable : IDisposable
         var count = 1 + (int)(bodyBytes / BodyBytesPerAction);
         lock (_gate)
         {
-            if (!entry.IsOpen || _actions + count > MaxActions || entry.Client.Actions + count > MaxActionsPerAddress)
+            var ofAddress = entry.Client.Actions + count;
+            var limit = ofAddress == 1 ? MaxActions + ReservedActions : MaxActions;
+            if (!entry.IsOpen || _actions + count > limit || ofAddress > MaxActionsPerAddress)
             {
                 return false;
             }
