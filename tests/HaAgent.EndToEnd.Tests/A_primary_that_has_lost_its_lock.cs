@@ -1,6 +1,5 @@
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
@@ -14,9 +13,7 @@ public class A_primary_that_has_lost_its_lock : ClusterTest
         await Cluster.RequireOneReplicaAsync();
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
-        await old.KillAgentAsync();
-        LinuxProcesses.KillAll(
-            () => [.. LinuxProcesses.WorkingBelow(old.Folder).Where(p => p.ProgramName == "haagent-guard")]);
+        await old.KillAgentAndGuardAsync();
 
         await Eventually.HoldsAsync("its lock has expired", Patience, async () => await Cluster.ReadStoreAsync("leader") is null);
         await Eventually.HoldsAsync("a replica says why it waits", Soon, async () =>
