@@ -23,16 +23,15 @@ public class DemoteClusterTests
     }
 
     [Theory]
-    [InlineData("Access is denied", "slot", "status code=403, (Access is denied)")]
-    [InlineData("haagent.commands_from_dcs is false", "slot", "commands_from_dcs")]
-    [InlineData(Unprotected, "Not a slot", "standby_cluster.primary_slot_name")]
-    public async Task WritesNothing_WhenTheRefusalIsDeliberateOrAValueIsInvalid(string body, string slot, string error)
+    [InlineData("Access is denied", "10.9.9.9", "status code=403, (Access is denied)")]
+    [InlineData("haagent.commands_from_dcs is false", "10.9.9.9", "commands_from_dcs")]
+    [InlineData(Unprotected, "not a host", "standby_cluster.host = ")]
+    public async Task WritesNothing_WhenTheRefusalIsDeliberateOrAValueIsInvalid(string body, string host, string error)
     {
         await using var leader = new RestMember((403, body));
         var cluster = Given.Three(leader.Url);
 
-        var run = await new Call(cluster)
-            .RunAsync("demote-cluster", "batman", "--host", "10.9.9.9", "--primary-slot-name", slot, "--force");
+        var run = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", host, "--force");
 
         Assert.Equal((1, 0), (run.Code, cluster.Writes));
         Assert.Contains(error, run.Error, Ordinal);
