@@ -51,7 +51,10 @@ public class RestSecurityFuzzTests
         Assert.True(!isOpen || isSwitchedOff, section.ToJsonString());
     });
 
-    /// <summary>Replaces one character by up to two others.</summary>
-    private static string Misspell(string key, int at, string typo) =>
-        key.Remove(at % key.Length, 1).Insert(at % key.Length, typo);
+    /// <summary>Replaces one character by up to two others. Two edits would turn a short key into any word.</summary>
+    private static string Misspell(string key, int at, string typo)
+    {
+        var inserted = key.Length < 8 && typo.Length > 1 ? typo[..1] : typo;
+        return key.Remove(at % key.Length, 1).Insert(at % key.Length, inserted);
+    }
 }

@@ -61,7 +61,8 @@ public class HttpFuzzTests
             Assert.Empty(log.Exceptions.Skip(logged));
         });
 
-        Assert.StartsWith("HTTP/1.0 200 ", Exchange(port, "GET /liveness HTTP/1.0\r\n\r\n"), StringComparison.Ordinal);
+        // Not a health check: without a loop, the published status may have expired by now.
+        Assert.StartsWith("HTTP/1.0 200 ", Exchange(port, "GET /metrics HTTP/1.0\r\n\r\n"), StringComparison.Ordinal);
         Assert.Empty(log.Exceptions);
         Assert.Empty(log.Of(LogLevel.Error));
     }
