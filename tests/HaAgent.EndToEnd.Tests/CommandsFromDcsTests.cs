@@ -17,7 +17,14 @@ public class CommandsFromDcsTests : ClusterTest
 
         var edit = await Cluster.Ctl.RunAsync(
             ["edit-config", "--force", "-p", "ssl_passphrase_command=echo hunter2", "-p", "work_mem=9MB"]);
-        edit.OrThrow();
+        Assert.Equal(1, edit.ExitCode);
+        Assert.Contains("haagent.commands_from_dcs is false", edit.Err, StringComparison.Ordinal);
+
+        // patronictl and etcdctl do not ask the member.
+        var document = JsonNode.Parse((await Cluster.ReadStoreAsync("config"))!.Value)!;
+        var parameters = document["postgresql"]!["parameters"] ??= new JsonObject();
+        (parameters["ssl_passphrase_command"], parameters["work_mem"]) = ("echo hunter2", "9MB");
+        await Cluster.Store.WriteAsync($"/service/{Cluster.Scope}/config", document.ToJsonString());
 
         await Eventually.HoldsAsync(
             "work_mem is applied", Patience, async () => await node.QueryAsync("SHOW work_mem") == "9MB");
