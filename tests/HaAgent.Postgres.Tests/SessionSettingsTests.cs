@@ -1,4 +1,5 @@
 using HaAgent.Core.Server;
+using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests;
@@ -12,11 +13,27 @@ public class SessionSettingsTests
         await using var server = await TestServer.PrimaryAsync(
             change: configuration => configuration["postgresql"]!["parameters"]!["idle_session_timeout"] = "1ms");
 
+        // The exemption needs the server's version. The regular probe reads it, but the first may precede the pid file.
+        await WaitForRegularProbeAsync(server);
+        await WaitForRegularProbeAsync(server);
+
         for (var probe = 0; probe < 3; probe++)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(100), TestServer.Stop);
             var reading = await server.Server.ProbeAsync(TestServer.In(5), TestServer.Stop);
-            Assert.IsType<SqlReading.Answered>(reading.Sql);
+            Assert.True(reading.Sql is SqlReading.Answered, $"probe {probe}: {reading.Sql}");
+        }
+    }
+
+    private static Task WaitForRegularProbeAsync(TestServer server)
+    {
+        var before = server.Server.Latest.Sql;
+        return Eventually.HoldsAsync("a regular probe is answered", TestServer.Soon, IsAnswered, TestServer.Stop);
+
+        bool IsAnswered()
+        {
+            server.Server.ProbeSoon();
+            return server.Server.Latest.Sql is SqlReading.Answered latest && !ReferenceEquals(latest, before);
         }
     }
 }

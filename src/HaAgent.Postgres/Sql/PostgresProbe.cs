@@ -35,11 +35,15 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
             return (new SqlReading.Unknown("there was no time left to ask"), 0);
         }
 
+        // A session that was opened before the pid file was read lacks the options that depend on the version.
         var session = _session is { } open && open.Process.Equals(process) ? open : null;
-        if (session is null)
+        if (session is null || (running is not null && !session.KnewPidFile))
         {
             Abandon();
-            session = new(process, connections.Local(running, ApplicationName, StatementTimeoutMs));
+            session = new(process, connections.Local(running, ApplicationName, StatementTimeoutMs))
+            {
+                KnewPidFile = running is not null,
+            };
             _session = session;
         }
 
@@ -137,6 +141,8 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
         private NpgsqlConnection? _connection;
 
         public object Process { get; } = process;
+
+        public bool KnewPidFile { get; init; }
 
         public NpgsqlCommand? Command { get; set; }
 
