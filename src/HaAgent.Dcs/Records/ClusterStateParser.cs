@@ -28,7 +28,7 @@ public static class ClusterStateParser
         return new()
         {
             Initialize = Find(DcsKeys.Initialize) is { } initialize ? ReadInitialize(initialize, problems) : null,
-            Config = Find(DcsKeys.Config) is { } config ? ReadConfig(config, problems) : null,
+            Config = Find(DcsKeys.Config) is { } config ? ReadConfig(config, last.Config, problems) : null,
             ConfigVersion = new(Find(DcsKeys.Config)?.ModRevision ?? 0),
             InitializeVersion = new(Find(DcsKeys.Initialize)?.ModRevision ?? 0),
             Leader = Find(DcsKeys.Leader) is { } leader ? LeaderRecord.Read(leader, problems) : null,
@@ -65,10 +65,10 @@ public static class ClusterStateParser
         return PrintableText.Excerpt(key.Value);
     }
 
-    private static ConfigDocument? ReadConfig(StoredKey key, RecordProblems problems)
+    private static ConfigDocument? ReadConfig(StoredKey key, ConfigDocument? last, RecordProblems problems)
     {
         // A bad setting inside the document is reported as such, and leaves the other settings readable.
-        if (DynamicDocument.Parse(key.Value) is not null)
+        if (key.Value == last?.Json || DynamicDocument.Parse(key.Value) is not null)
         {
             return new(key.Value, new(key.ModRevision));
         }

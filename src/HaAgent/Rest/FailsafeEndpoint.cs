@@ -27,23 +27,21 @@ internal sealed class FailsafeEndpoint(Mailbox mailbox, StatusAnswers answers, I
             return refusal!; // the one or the other
         }
 
-        using (body)
+        if (!body.Value.TryGetProperty("name", out var name) || name.ValueKind != JsonValueKind.String
+            || name.GetString() is not { Length: > 0 } asks || !PrintableText.IsName(asks))
         {
-            if (!body.RootElement.TryGetProperty("name", out var name) || name.ValueKind != JsonValueKind.String
-                || name.GetString() is not { Length: > 0 } asks || !PrintableText.IsName(asks))
-            {
-                return HttpReply.ErrorPage(400);
-            }
-
-            if (await access.FailsafeRefusalAsync(request, asks, LastView()).ConfigureAwait(false) is { } denied)
-            {
-                return denied;
-            }
-
-            return mailbox.Post(new OperatorRequest.Promise(new(asks), ttl) { Slots = SlotPositionsRecord.Read(body.RootElement) }) is { } ticket
-                ? await AwaitAsync(ticket, ttl, request.Stop).ConfigureAwait(false)
-                : RequestDesk.TooMany();
+            return HttpReply.ErrorPage(400);
         }
+
+        if (await access.FailsafeRefusalAsync(request, asks, LastView()).ConfigureAwait(false) is { } denied)
+        {
+            return denied;
+        }
+
+        var promise = new OperatorRequest.Promise(new(asks), ttl) { Slots = SlotPositionsRecord.Read(body.Value) };
+        return mailbox.Post(promise) is { } ticket
+            ? await AwaitAsync(ticket, ttl, request.Stop).ConfigureAwait(false)
+            : RequestDesk.TooMany();
     }
 
     /// <summary>However old it is: a DCS outage can last longer than <c>ttl</c>.</summary>

@@ -24,19 +24,16 @@ internal sealed class OperatorEndpoints(
             return refusal!; // the one or the other
         }
 
-        using (body)
+        var isPaused = answers.Status?.IsPaused == true;
+        var judged = SwitchoverBody.Parse(isFailover, body.Value, isPaused, clock.GetUtcNow());
+        if (judged.IsRenamedFailover)
         {
-            var isPaused = answers.Status?.IsPaused == true;
-            var judged = SwitchoverBody.Parse(isFailover, body.RootElement, isPaused, clock.GetUtcNow());
-            if (judged.IsRenamedFailover)
-            {
-                RestLog.FailoverWithLeader(logger);
-            }
-
-            return judged.Request is null
-                ? HttpReply.Text(judged.Code, judged.Text)
-                : await AwaitOutcomeAsync(judged.Request, request.Stop).ConfigureAwait(false);
+            RestLog.FailoverWithLeader(logger);
         }
+
+        return judged.Request is null
+            ? HttpReply.Text(judged.Code, judged.Text)
+            : await AwaitOutcomeAsync(judged.Request, request.Stop).ConfigureAwait(false);
     }
 
     /// <summary><c>POST /check-promotion</c>: 200 if no commit of the source is missing, else 412.</summary>

@@ -11,8 +11,8 @@ internal static class RequestBody
     private const int MaxValues = 10_000;
 
     /// <summary>An object that holds something.</summary>
-    /// <returns>The document, which the caller disposes of; or the refusal.</returns>
-    public static async ValueTask<(JsonDocument? Body, HttpReply? Refusal)> ReadAsync(RestRequest request)
+    /// <returns>The object, or the refusal.</returns>
+    public static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadAsync(RestRequest request)
     {
         if (request.ContentLength is not { } length)
         {
@@ -20,21 +20,16 @@ internal static class RequestBody
         }
 
         var (body, refusal) = await ReadObjectAsync(request, length).ConfigureAwait(false);
-        if (body is null || body.RootElement.EnumerateObject().Any())
-        {
-            return (body, refusal);
-        }
-
-        body.Dispose();
-        return (null, HttpReply.ErrorPage(400));
+        return body?.GetPropertyCount() == 0 ? (null, HttpReply.ErrorPage(400)) : (body, refusal);
     }
 
     /// <summary>Where none need be: nothing, or an object.</summary>
     /// <returns>Both null: there is none.</returns>
-    public static async ValueTask<(JsonDocument? Body, HttpReply? Refusal)> ReadOptionalAsync(RestRequest request) =>
+    public static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadOptionalAsync(RestRequest request) =>
         request.ContentLength is { } length and not 0 ? await ReadObjectAsync(request, length).ConfigureAwait(false) : (null, null);
 
-    private static async ValueTask<(JsonDocument? Body, HttpReply? Refusal)> ReadObjectAsync(RestRequest request, long length)
+    private static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadObjectAsync(
+        RestRequest request, long length)
     {
         if (await request.ReadBodyAsync().ConfigureAwait(false) is not { } bytes)
         {
@@ -52,7 +47,7 @@ internal static class RequestBody
         }
 
         return root.ValueKind == JsonValueKind.Object
-            ? (JsonDocument.Parse(bytes), null)
+            ? (root, null)
             : (null, ErrorPages.BadBody("the text is not a JSON object"));
     }
 

@@ -111,9 +111,6 @@ internal sealed class RestRouter(
             return refusal!; // the one or the other
         }
 
-        using (body)
-        {
-            return await act(body.RootElement, request.Stop).ConfigureAwait(false);
-        }
+        return await act(body.Value, request.Stop).ConfigureAwait(false);
     }
 }

@@ -13,19 +13,16 @@ internal sealed class RestartEndpoints(RequestDesk desk, StatusAnswers answers, 
     public async ValueTask<HttpReply> RestartAsync(RestRequest request)
     {
         var (body, refusal) = await RequestBody.ReadOptionalAsync(request).ConfigureAwait(false);
-        using (body)
+        if (refusal is not null)
         {
-            if (refusal is not null)
-            {
-                return refusal;
-            }
-
-            var isPaused = answers.Status?.IsPaused == true;
-            var judged = RestartBody.Parse(body?.RootElement, isPaused, clock.GetUtcNow());
-            return judged.Request is null
-                ? HttpReply.Text(judged.Code, judged.Text)
-                : await desk.AwaitEndAsync(judged.Request, patience: null, request.Stop).ConfigureAwait(false);
+            return refusal;
         }
+
+        var isPaused = answers.Status?.IsPaused == true;
+        var judged = RestartBody.Parse(body, isPaused, clock.GetUtcNow());
+        return judged.Request is null
+            ? HttpReply.Text(judged.Code, judged.Text)
+            : await desk.AwaitEndAsync(judged.Request, patience: null, request.Stop).ConfigureAwait(false);
     }
 
     /// <summary><c>DELETE /restart</c>.</summary>
@@ -36,13 +33,11 @@ internal sealed class RestartEndpoints(RequestDesk desk, StatusAnswers answers, 
     public async ValueTask<HttpReply> ReinitializeAsync(RestRequest request)
     {
         var (body, refusal) = await RequestBody.ReadOptionalAsync(request).ConfigureAwait(false);
-        using (body)
-        {
-            return refusal ?? await desk.AwaitEndAsync(
-                new OperatorRequest.Reinitialize(IsSet(body, "force"), IsSet(body, "from_leader")), patience: null, request.Stop).ConfigureAwait(false);
-        }
+        var reinitialize = new OperatorRequest.Reinitialize(IsSet(body, "force"), IsSet(body, "from_leader"));
+        return refusal ?? await desk.AwaitEndAsync(reinitialize, patience: null, request.Stop).ConfigureAwait(false);
     }
 
-    private static bool IsSet(JsonDocument? body, string name) =>
-        body is not null && body.RootElement.TryGetProperty(name, out var value) && ValueParsers.Bool(JsonNode.Parse(value.GetRawText())) == true;
+    private static bool IsSet(JsonElement? body, string name) =>
+        body is not null && body.Value.TryGetProperty(name, out var value)
+        && ValueParsers.Bool(JsonNode.Parse(value.GetRawText())) == true;
 }
