@@ -83,18 +83,13 @@ public sealed record CtlOptions
                 null, "is not set. Give both username and password, or remove the section.");
         }
 
-        if (Truthy.Is(username))
+        var credentials = BasicCredentials.Read(section);
+        if (credentials is null && Given(section["auth"]) is not null)
         {
-            return new(TextualForm.Of(username), TextualForm.Of(password));
+            throw new ConfigurationException("ctl.auth", null, "must be USERNAME:PASSWORD.");
         }
 
-        // The old form, which Patroni still obeys.
-        return Given(section["auth"])?.Split(':', 2) switch
-        {
-            null => null,
-            [{ Length: > 0 } name, { Length: > 0 } secret] => new(name, secret),
-            _ => throw new ConfigurationException("ctl.auth", null, "must be USERNAME:PASSWORD."),
-        };
+        return credentials;
     }
 
     private static string? Given(JsonNode? node) => ValueParsers.Text(node) is { Length: > 0 } text ? text : null;

@@ -55,8 +55,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     // Dropping a slot cannot be undone, so keep every slot that an invalid setting may refer to.
     private static KeptSlot? SlotsMeantBy(InvalidSetting setting) => setting.Path switch
     {
-        ["ignore_slots" or "slots" or "permanent_slots" or "permanent_replication_slots"] => KeptSlot.Any,
-        ["slots" or "permanent_slots" or "permanent_replication_slots", var name] => new(name),
+        [var key] when key == "ignore_slots" || DynamicSchema.IsSlotSection(key) => KeptSlot.Any,
+        [var key, var name] when DynamicSchema.IsSlotSection(key) => new(name),
         _ => null,
     };
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using static HaAgent.Core.Settings.DynamicSchema;
 
 namespace HaAgent.Core.Settings;
 
@@ -57,9 +58,6 @@ public static partial class CommandSettings
         return copy;
     }
 
-    internal static bool IsParameterSection(string key) =>
-        key is "parameters" or "parameters_primary" or "parameters_replica" or "parameters_standby_leader";
-
     /// <summary>Parameter names ignore case, so <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>.</summary>
     private static int Spellings(CommandSetting setting, JsonObject? document) => (setting.SectionIn(document) ?? [])
         .Count(pair => pair.Key.Equals(setting.Path[^1], StringComparison.OrdinalIgnoreCase));
@@ -108,7 +106,7 @@ public static partial class CommandSettings
 
     private static bool IsHarmlessParameter(string name, JsonNode value)
     {
-        if (!ParameterName().IsMatch(name) || CodeOrPathParameter().IsMatch(name) || !IsInert(value))
+        if (!IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInert(value))
         {
             return false;
         }
@@ -131,15 +129,9 @@ public static partial class CommandSettings
         return ValueParsers.Text(value) is { } text && !text.Any(c => c == '\'' || char.IsControl(c));
     }
 
-    private static bool IsSlotSection(string key) =>
-        key is "slots" or "permanent_slots" or "permanent_replication_slots";
-
     /// <summary>PostgreSQL loads an output plugin as a shared library, from any path.</summary>
     private static bool IsSlotPlugin(ImmutableArray<string> path) =>
         path is [var section, _, "plugin"] && IsSlotSection(section);
-
-    [GeneratedRegex(@"\A[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)?\z")]
-    private static partial Regex ParameterName();
 
     [GeneratedRegex(
         @"\A(include|unix_socket_)|(command|library|libraries|provider|conninfo|path|file|filename|dir|directory)\z",

@@ -21,7 +21,7 @@ public static partial class DynamicDocument
         {
             var valid = Escape().Replace(json, escape => escape.Groups["lone"].Success ? @"\ufffd" : escape.Value);
             using var document = JsonDocument.Parse(Encoding.UTF8.GetBytes(valid));
-            return ToNode(document.RootElement) as JsonObject;
+            return JsonInput.ToNode(document.RootElement, ToScalar) as JsonObject;
         }
         catch (JsonException)
         {
@@ -61,25 +61,10 @@ public static partial class DynamicDocument
         return patch;
     }
 
-    private static JsonNode? ToNode(JsonElement element) => element.ValueKind switch
-    {
-        JsonValueKind.Object => ToObject(element),
-        JsonValueKind.Array => new JsonArray([.. element.EnumerateArray().Select(ToNode)]),
-        JsonValueKind.Null => null,
-        JsonValueKind.Number when IsOutOfRange(element.GetRawText()) => JsonValue.Create(element.GetRawText()),
-        _ => JsonValue.Create(element.Clone()),
-    };
-
-    private static JsonObject ToObject(JsonElement element)
-    {
-        var result = new JsonObject();
-        foreach (var property in element.EnumerateObject())
-        {
-            result[property.Name] = ToNode(property.Value);
-        }
-
-        return result;
-    }
+    private static JsonValue? ToScalar(JsonElement element) =>
+        element.ValueKind == JsonValueKind.Number && IsOutOfRange(element.GetRawText())
+            ? JsonValue.Create(element.GetRawText())
+            : JsonValue.Create(element.Clone());
 
     // JsonNode.DeepEquals throws on an exponent that does not fit an int, even if the number is zero.
     private static bool IsOutOfRange(string number) =>

@@ -52,16 +52,26 @@ internal static partial class DynamicSchema
         "synchronous_node_count" => AtLeast(1, MostBackends, lowestTolerated: 0),
         "synchronous_mode" => new("must be a boolean or quorum", IsSyncMode) { ShowsValue = true },
         "synchronous_mode_strict" or "failsafe_mode" or "check_timeline" or "pause" => SettingRule.Boolean,
-        "slots" or "permanent_slots" or "permanent_replication_slots" => Mapping(SlotRule).OrEmpty(),
+        _ when IsSlotSection(name) => Mapping(SlotRule).OrEmpty(),
         "ignore_slots" => new SettingRule("must be a list of mappings that describe slots", IsSlotList).OrEmpty(),
         "standby_cluster" => Mapping(StandbyRule).OrBlank() with { IsAtomic = true },
         "postgresql" => Mapping(PostgresqlRule),
         _ => Anything,
     };
 
+    /// <summary>Whether this top-level key holds permanent slots.</summary>
+    public static bool IsSlotSection(string key) =>
+        key is "slots" or "permanent_slots" or "permanent_replication_slots";
+
+    /// <summary>Whether this key of the <c>postgresql</c> section holds server parameters.</summary>
+    public static bool IsParameterSection(string key) =>
+        key is "parameters" or "parameters_primary" or "parameters_replica" or "parameters_standby_leader";
+
+    public static bool IsParameterName(string name) => ParameterName().IsMatch(name);
+
     private static SettingRule PostgresqlRule(string name) => name switch
     {
-        "parameters" or "parameters_primary" or "parameters_replica" or "parameters_standby_leader" => Parameters,
+        _ when IsParameterSection(name) => Parameters,
         "recovery_conf" => Parameters,
         "pg_hba" or "pg_hba_primary" or "pg_hba_replica" or "pg_hba_standby_leader" => TextOrList,
         "pg_ident" or "pg_ident_primary" or "pg_ident_replica" or "pg_ident_standby_leader" => TextOrList,
@@ -84,7 +94,7 @@ internal static partial class DynamicSchema
     {
         var rule = name.ToLowerInvariant() switch
         {
-            _ when !ParameterName().IsMatch(name) => new("is not a valid parameter name", _ => false),
+            _ when !IsParameterName(name) => new("is not a valid parameter name", _ => false),
             "max_connections" => AtLeast(25, MostBackends, lowestTolerated: 1),
             "max_wal_senders" => AtLeast(3, MostBackends, lowestTolerated: 0),
             "max_replication_slots" => AtLeast(4, MostBackends, lowestTolerated: 0),

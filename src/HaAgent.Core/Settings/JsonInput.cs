@@ -72,22 +72,25 @@ public static class JsonInput
         text is not null && TryParse(text, out var root, out _, allowDuplicates) ? ToNode(root) as JsonObject : null;
 
     /// <summary>A mutable copy of a part of an accepted document. Numbers keep their spelling.</summary>
-    public static JsonNode? ToNode(JsonElement element)
+    public static JsonNode? ToNode(JsonElement element) => ToNode(element, static scalar => JsonValue.Create(scalar));
+
+    /// <param name="convert">Makes the node for a value that is neither an object nor an array.</param>
+    internal static JsonNode? ToNode(JsonElement element, Func<JsonElement, JsonNode?> convert)
     {
         if (element.ValueKind == JsonValueKind.Array)
         {
-            return new JsonArray([.. element.EnumerateArray().Select(ToNode)]);
+            return new JsonArray([.. element.EnumerateArray().Select(item => ToNode(item, convert))]);
         }
 
         if (element.ValueKind != JsonValueKind.Object)
         {
-            return JsonValue.Create(element);
+            return convert(element);
         }
 
         var members = new JsonObject();
         foreach (var member in element.EnumerateObject())
         {
-            members[member.Name] = ToNode(member.Value);
+            members[member.Name] = ToNode(member.Value, convert);
         }
 
         return members;

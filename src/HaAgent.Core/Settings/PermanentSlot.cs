@@ -65,7 +65,8 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     /// <param name="document">The dynamic configuration.</param>
     public static bool IsAnyLogical(JsonObject document) => StandbyCluster.In(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);
 
-    internal static bool IsValidName(string name) => ValidName().IsMatch(name);
+    /// <summary>Whether PostgreSQL accepts this as the name of a replication slot.</summary>
+    public static bool IsValidName(string name) => ValidName().IsMatch(name);
 
     internal static PermanentSlot? Read(string name, JsonNode? value)
     {

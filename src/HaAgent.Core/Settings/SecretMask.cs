@@ -97,7 +97,7 @@ public static partial class SecretMask
     /// <summary>The keys in the section of a replica creation method become arguments of its command.</summary>
     private static bool IsMethodOption(ImmutableArray<string> path) =>
         path is ["postgresql", not ("recovery_conf" or "basebackup" or "rewind" or "bin_name") and var section, _, ..]
-        && !CommandSettings.IsParameterSection(section);
+        && !DynamicSchema.IsParameterSection(section);
 
     private static bool IsSecretKey(string key) =>
         SecretKey().IsMatch(key) && !key.Equals("password_encryption", StringComparison.OrdinalIgnoreCase);

@@ -3,14 +3,13 @@ using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
 /// <summary>The <c>status</c> key, or the bare position that old leaders wrote there or under <c>optime/leader</c>.</summary>
 internal static class StatusRecord
 {
-    private const int MaxSlotNameLength = 63;
-
     private static readonly FieldRule Optime = FieldRule.Lsn("optime");
 
     /// <remarks>The last good positions stay in force for an unreadable record: they are lower bounds.</remarks>
@@ -46,8 +45,7 @@ internal static class StatusRecord
         ? FieldRule.Check(record, Optime)
         : "retain_slots is not a list of slot names";
 
-    private static bool IsSlotName(string name) => name.Length <= MaxSlotNameLength
-        && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '_');
+    private static bool IsSlotName(string name) => name.Length == 0 || PermanentSlot.IsValidName(name);
 
     private static ImmutableDictionary<string, Lsn> Flushed(JsonElement? own)
     {

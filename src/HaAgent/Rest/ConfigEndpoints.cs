@@ -25,7 +25,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
             return status.StoreIsSilent();
         }
 
-        if (cluster.Config is not { } stored || AsObject(stored.Json) is not { } merged)
+        if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } merged)
         {
             return HttpReply.ErrorPage(503);
         }
@@ -33,7 +33,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         var onlyPaused = merged.All(setting => setting.Key == "pause");
         var patch = DynamicDocument.Parse(body) ?? [];
         var isChanged = MergePatch.Apply(merged, patch);
-        if (access.Admit(AsObject(stored.Json), merged) is { } denied)
+        if (access.Admit(DynamicDocument.Parse(stored.Json), merged) is { } denied)
         {
             return denied;
         }
@@ -76,7 +76,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
             return status.StoreIsSilent();
         }
 
-        var stored = cluster.Config is { } config ? AsObject(config.Json) : null;
+        var stored = cluster.Config is { } config ? DynamicDocument.Parse(config.Json) : null;
         var given = DynamicDocument.Parse(body) ?? [];
         DcsVersion? expected = access.DependsOnStored(given) ? cluster.Config?.Version ?? cluster.ConfigVersion : null;
         if (access.Admit(stored, given) is { } denied)
@@ -103,12 +103,9 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
     }
 
     /// <summary>The stored configuration; an error when it is not a JSON object.</summary>
-    public static HttpReply Show(ConfigDocument config, ConfigAccess access) => AsObject(config.Json) is { } stored
-        ? access.Show(stored)
-        : HttpReply.ErrorPage(502);
+    public static HttpReply Show(ConfigDocument config, ConfigAccess access) =>
+        DynamicDocument.Parse(config.Json) is { } stored ? access.Show(stored) : HttpReply.ErrorPage(502);
 
     private static HttpReply OutcomeIsUnknown() => HttpReply.Text(
         503, "The configuration store did not confirm the change: look at GET /config before repeating it");
-
-    private static JsonObject? AsObject(string json) => DynamicDocument.Parse(json);
 }
