@@ -10,8 +10,8 @@ internal static class HostileInput
         (6, OneOf(
             "", " ", "a", "b", "B", "c", "*", "a,b", "a:b", "a\n", "x\nforged", "\u001b[2J", "\u009b2J", "\0", "\ud800",
             "\udcff", "\u202eabc", "é😀", "'\"\\", "a b=c", "٣٣", "%00", "%0A", "%", "-1", "0", "NaN", "Infinity",
-            "1e999", "65536", "2147483647", "4294967295", "9223372036854775807", "18446744073709551616", "99999999999TB",
-            "0x7fffffffffffffff", new string('x', 300), new string('9', 400))),
+            "1e999", "65536", "2147483647", "4294967295", "9223372036854775807", "18446744073709551616",
+            "99999999999TB", "0x7fffffffffffffff", new string('x', 300), new string('9', 400))),
         (1, Gen.String[0, 12]));
 
     public static readonly Gen<string> Date = Gen.Select(

@@ -47,7 +47,7 @@ internal static class SecurityKeys
         }
     }
 
-    /// <summary>An inline configuration hides all other variables. A security setting must not vanish so.</summary>
+    /// <summary>Refuses security variables that <c>PATRONI_CONFIGURATION</c> would silently override.</summary>
     /// <param name="hidden">What the other variables set.</param>
     /// <exception cref="ConfigurationException">The first security setting that only a hidden variable has.</exception>
     public static void CheckHiddenVariables(JsonObject hidden, JsonObject inline, string inlineName)
@@ -62,7 +62,7 @@ internal static class SecurityKeys
         }
     }
 
-    /// <summary>Of two sections with one name, YAML keeps the last. A security setting must not vanish so.</summary>
+    /// <summary>Refuses a repeated section that drops a security setting, because YAML keeps only the last.</summary>
     /// <exception cref="ConfigurationException">The first security setting that only the earlier one has.</exception>
     public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
     {

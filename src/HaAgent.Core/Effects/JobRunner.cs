@@ -75,7 +75,7 @@ internal sealed class JobRunner(
         }
         catch (Exception e) when (!spec.MakesWritable)
         {
-            // After an exception in the other jobs it is unknown whether the server accepts writes, so it is fenced.
+            // A failed promotion or start as primary is not caught: the server may accept writes and must be fenced.
             background.Faults.Report(spec.Label, e);
             await Task.WhenAny(background.Faults.BackOffAsync(spec.Label, cancelled)); // ends early if cancelled
             result = new JobResult.Failed(StepResult.InternalError.Detail);

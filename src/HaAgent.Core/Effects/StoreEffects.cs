@@ -211,7 +211,7 @@ internal sealed class StoreEffects(
 
     private async Task RecordAsync(string record, Func<Task<WriteOutcome>> write)
     {
-        // No longer backoff than after any other failure: the lease is not renewed while this write is pending.
+        // Do not wait for the fault barrier's backoff here: the lease is not renewed while this write is pending.
         var outcome = await background.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
         LogRecord(record, outcome);
         if (outcome != WriteOutcome.Written)

@@ -21,7 +21,8 @@ public static class Decider
         new("Running job", "while a job runs; then nothing below is", v => v.Job is not null, RunningJob.Rules),
         new("Shutdown", "once the agent was told to end; then nothing below is", v => v.State.ShutdownRequested, Shutdown.Rules),
         new("Bootstrap", "while this node creates the cluster; then nothing below is", v => v.State.Operation is Bootstrap, Bootstrap.Rules),
-        new("Schedule", "when a restart is planned for later", v => v.State.ScheduledRestart is not null, Schedule.Rules)
+        new("Schedule", "when a restart is planned for later",
+            v => v.State.ScheduledRestart is not null, Schedule.Rules)
         {
             OnFailure = RuleFailure.Skip,
         },

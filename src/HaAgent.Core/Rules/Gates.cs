@@ -88,7 +88,7 @@ internal static class Gates
         ? v.State.Store.HasJoined && v.Cluster?.Initialize is null && ((v.HasKey() && v.HasLease()) || v.IsLongUnled())
         : v.HasKey() || (v.Unlocked() && !v.State.Store.HasJoined && !IsNameUnreadable(v));
 
-    /// <summary>A cluster exists, so this is no first contact. The next leader rewrites the key.</summary>
+    /// <summary>An unreadable initialize key still shows that a cluster exists. The next leader rewrites it.</summary>
     private static bool IsNameUnreadable(NodeView v) => v.Cluster?.IsUnreadable(DcsRecord.Initialize) == true;
 
     private static Decision? RepairAfterRollback(NodeView v)

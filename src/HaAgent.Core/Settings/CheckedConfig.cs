@@ -65,7 +65,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         /// <summary>Far enough below the 64 levels that the JSON parser reads.</summary>
         private const int DeepestValue = 24;
 
-        /// <summary>The loop checks each new document, and <see cref="Find"/> makes that quadratic in this.</summary>
+        /// <summary>The HA loop checks each new document, which takes time quadratic in the number of keys.</summary>
         private const int MostKeys = 1000;
 
         public List<InvalidSetting> Invalid { get; } = [];

@@ -66,7 +66,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         return access.Show(merged);
     }
 
-    /// <summary>Replaces the whole; over any version, unless the access check relied on the stored one.</summary>
+    /// <summary>Replaces the document. It uses compare-and-set only if the access check read the old one.</summary>
     public async ValueTask<HttpReply> PutAsync(JsonElement body, ConfigAccess access, CancellationToken stop)
     {
         var notAfter = Instant.Now(clock) + status.RetryTimeout;

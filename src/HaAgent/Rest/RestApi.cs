@@ -32,7 +32,7 @@ internal sealed record RestInputs(
     public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
 
     /// <summary>How long a client may keep the server waiting. More than a second, as Kestrel looks once a second.</summary>
-    public TimeSpan PatienceWithClients { get; init; } = HttpListener.UsualPatience;
+    public TimeSpan ClientTimeout { get; init; } = HttpListener.DefaultClientTimeout;
 
     /// <summary>How many files the process may open. Clients get half of them at most.</summary>
     public int OpenFileLimit { get; init; } = ProcessResources.OpenFileLimit();
@@ -188,7 +188,7 @@ internal sealed class RestApi : IAsyncDisposable
     private async Task<HttpListener> ListenAsync(RestApiOptions options, CancellationToken stop)
     {
         var parts = new ConnectionParts(
-            _router.AnswerAsync, _writer, _secureWriter, _tls, _inputs.Clock, _inputs.PatienceWithClients)
+            _router.AnswerAsync, _writer, _secureWriter, _tls, _inputs.Clock, _inputs.ClientTimeout)
         {
             Logger = _logger,
             OpenFileLimit = _inputs.OpenFileLimit,

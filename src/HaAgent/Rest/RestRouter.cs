@@ -86,7 +86,8 @@ internal sealed class RestRouter(
             (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false).ConfigureAwait(false),
             (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true).ConfigureAwait(false),
             (_, "check-promotion") => await operators.CheckPromotionAsync(request.Stop).ConfigureAwait(false),
-            (_, "check-config") => await CheckConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
+            (_, "check-config") =>
+                await CheckConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
             (_, "reload") => operators.Reload(),
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"), // and nothing else, as everywhere but on Windows
             (_, "failsafe") => await failsafe.AnswerAsync(request, access).ConfigureAwait(false),

@@ -11,7 +11,7 @@ internal sealed class SharedQuestion<T>(Func<Task<T?>> ask, Func<TimeSpan> limit
     where T : class
 {
     /// <summary>
-    /// More than the API has connections. Only callers whose connection is gone can reach it, while no answer comes.
+    /// Bounds the callers that keep waiting after their connection has closed. Open connections never reach it.
     /// </summary>
     public const int MaxWaiting = 4096;
 

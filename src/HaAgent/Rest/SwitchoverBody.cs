@@ -116,7 +116,7 @@ internal static class SwitchoverBody
         };
     }
 
-    /// <summary>A structure that passed for "not given" would make a scheduled switchover an immediate one.</summary>
+    /// <summary>Ignoring a list or an object in <c>scheduled_at</c> would start the switchover immediately.</summary>
     private static bool IsShortText(JsonElement body, string name) =>
         !body.TryGetProperty(name, out var value) || value.ValueKind switch
         {

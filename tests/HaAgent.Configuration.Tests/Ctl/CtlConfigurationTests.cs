@@ -67,7 +67,9 @@ public sealed class The_command_lines_configuration : IDisposable
     {
         var path = _folder.File("x.yml", "namespace: a\netcd3: {hosts: [x], cacert: /c, password: p, protocol: https}\nconsul: {host: y}\n");
         var root = CtlConfiguration.Load(path, Env.Empty, "etcd3://[::1]:2380/ns").Root;
-        Assert.Equal("""{"namespace":"ns","etcd3":{"protocol":"https","cacert":"/c","password":"p","host":"[::1]:2380"}}""", root.ToJsonString());
+        Assert.Equal(
+            """{"namespace":"ns","etcd3":{"protocol":"https","cacert":"/c","password":"p","host":"[::1]:2380"}}""",
+            root.ToJsonString());
     }
 
     [Fact]

@@ -209,11 +209,13 @@ public class The_environment
     {
         var overlay = EnvironmentOverlay.Read(Env.Of(("PATRONI_ETCD3_HOSTS", "[a, b"), ("PATRONI_NAME", "n")));
         Assert.Equal("""{"name":"n"}""", overlay.Patch.ToJsonString());
-        Assert.StartsWith("PATRONI_ETCD3_HOSTS, line ", Assert.Single(overlay.Errors).Error.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "PATRONI_ETCD3_HOSTS, line ", Assert.Single(overlay.Errors).Error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("PATRONI_X", true), InlineData("HAAGENT_X", true), InlineData("NOTIFY_SOCKET", true), InlineData("KUBERNETES_PORT", false)]
+    [InlineData("PATRONI_X", true), InlineData("HAAGENT_X", true), InlineData("NOTIFY_SOCKET", true)]
+    [InlineData("KUBERNETES_PORT", false)]
     [InlineData("PATH", false), InlineData("PGHOST", false), InlineData("HAAGENTCTL_CONFIG_FILE", false)]
     public void Keeps_the_agents_variables_from_children(string name, bool ours) =>
         Assert.Equal(ours, ProcessEnvironment.IsForTheAgentOnly(name));

@@ -12,8 +12,8 @@ public class What_a_node_publishes
     private readonly StatusPublisher _publisher;
 
     public What_a_node_publishes() => _publisher = new(
-        _board, new(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null), new(NullLogger.Instance), new(),
-        new(TimeProvider.System, NullLogger.Instance), TimeProvider.System);
+        _board, new(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null),
+        new(NullLogger.Instance), new(), new(TimeProvider.System, NullLogger.Instance), TimeProvider.System);
 
     [Fact]
     public void Of_a_silent_store_is_what_it_said_last_and_until_when_that_is_recent()

@@ -52,7 +52,9 @@ public class A_promise_to_a_leader_without_the_store
         var wake = new WakeUp();
         var node = new LiveNode(new(new("b"), "demo", "", "", null), wake);
         var background = new Background(wake, new(TimeProvider.System, NullLogger.Instance));
-        var effects = new FailsafeEffects(new NoPeers(), new PromisesInMemory { IsFull = true }, node, background, TimeProvider.System, NullLogger.Instance);
+        var effects = new FailsafeEffects(
+            new NoPeers(), new PromisesInMemory { IsFull = true }, node, background,
+            TimeProvider.System, NullLogger.Instance);
         var asked = new OperatorRequest.Promise(new("a"), Ttl);
         var ticket = new Ticket(1, asked, Given.Now);
         effects.Promise(ticket, asked);

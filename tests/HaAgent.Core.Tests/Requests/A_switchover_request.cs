@@ -105,7 +105,8 @@ public class A_switchover_request
         var wake = new WakeUp();
         var node = new LiveNode(new(new("a"), "batman", "", "", null), wake);
         var background = new Background(wake, new(TimeProvider.System, NullLogger.Instance));
-        var failsafe = new FailsafeEffects(new NoPeers(), new PromisesInMemory(), node, background, TimeProvider.System, NullLogger.Instance);
+        var failsafe = new FailsafeEffects(
+            new NoPeers(), new PromisesInMemory(), node, background, TimeProvider.System, NullLogger.Instance);
         var effects = new RequestEffects(
             store, new FixedSettings(HaSettings.Default), mailbox, failsafe, jobs: null!, node, background);
         var ticket = mailbox.Post(new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null))!; // nothing else is in it

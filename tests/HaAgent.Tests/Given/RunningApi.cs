@@ -41,10 +41,10 @@ internal sealed class RunningApi : IAsyncDisposable
         new() { ListenHost = "127.0.0.1", ListenPort = 0, ConnectAddress = "127.0.0.1:0" };
 
     /// <param name="clock">What the API waits by; null: the system's.</param>
-    /// <param name="patience">With clients that keep it waiting; null: as long as for everybody.</param>
+    /// <param name="clientTimeout">How long a client may stall; null for the default.</param>
     public static async Task<RunningApi> StartAsync(
         NodeStatus? status = null, RestApiOptions? options = null, ILoggerFactory? logs = null, int queued = 0, int lost = 0,
-        TimeProvider? clock = null, TimeSpan? patience = null, IParameterCatalog? catalog = null)
+        TimeProvider? clock = null, TimeSpan? clientTimeout = null, IParameterCatalog? catalog = null)
     {
         var board = new StatusBoard();
         if (status is not null)
@@ -58,7 +58,7 @@ internal sealed class RunningApi : IAsyncDisposable
         var inputs = new RestInputs(
             Nodes.Self, "demo", board, store, server, mailbox, clock ?? Clock, logs ?? NullLoggerFactory.Instance, () => queued, () => lost)
         {
-            PatienceWithClients = patience ?? HttpListener.UsualPatience,
+            ClientTimeout = clientTimeout ?? HttpListener.DefaultClientTimeout,
             Catalog = () => catalog,
         };
         var api = await RestApi.StartAsync(inputs, options ?? Options, TestContext.Current.CancellationToken);

@@ -15,7 +15,7 @@ public class A_client_that_never_finishes
     [InlineData("PATCH /config HTTP/1.1\r\nContent-Length: 10\r\n\r\n{")]
     public async Task Is_dropped_when_its_time_is_up(string said)
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), patience: Patience);
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clientTimeout: Patience);
         var began = RunningApi.Clock.GetTimestamp();
         using var client = await api.ConnectAsync();
         await client.SendAsync(Encoding.ASCII.GetBytes(said));

@@ -63,7 +63,7 @@ public sealed class HttpErrorTests : IDisposable
     [Fact]
     public async Task Answers408WithoutStackTrace_WhenBodyIsTooSlow()
     {
-        await using (var api = await RunningApi.StartAsync(logs: _log, patience: TimeSpan.FromSeconds(2)))
+        await using (var api = await RunningApi.StartAsync(logs: _log, clientTimeout: TimeSpan.FromSeconds(2)))
         {
             Assert.Equal(408, (await api.SendRawAsync(Patch + "Content-Length: 10\r\n\r\n{")).Code);
         }

@@ -23,7 +23,7 @@ public class RestLoadTests
     [Fact]
     public async Task StopsReadingAndDisconnects_WhenClientDoesNotReadReplies()
     {
-        await using var api = await RunningApi.StartAsync(patience: TimeSpan.FromSeconds(2));
+        await using var api = await RunningApi.StartAsync(clientTimeout: TimeSpan.FromSeconds(2));
         using var socket = await api.ConnectAsync();
         socket.SendBufferSize = 16 << 10;
         var halfMegabyte = string.Concat(Enumerable.Repeat("GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n", 15_000));
@@ -37,7 +37,7 @@ public class RestLoadTests
     {
         using var log = new WrittenLog();
         await using var api = await RunningApi.StartAsync(
-            Nodes.Primary(RunningApi.Clock), logs: log, patience: NoTimeout);
+            Nodes.Primary(RunningApi.Clock), logs: log, clientTimeout: NoTimeout);
         using var clients = new RawClients(api.Port);
         var oldest = await clients.ConnectAsync(host: 2);
         for (var i = 0; i < 600; i++)
@@ -55,7 +55,7 @@ public class RestLoadTests
     [Fact]
     public async Task BoundsConnections_WhenManyAddressesConnect()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), patience: NoTimeout);
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clientTimeout: NoTimeout);
         using var clients = new RawClients(api.Port);
         for (var host = 1; host <= 1100; host++)
         {
@@ -71,7 +71,7 @@ public class RestLoadTests
     [InlineData("PUT /config HTTP/1.0\r\nContent-Length: 1000000\r\n\r\n", 300_000, 10)]
     public async Task KeepsFewerConnections_WhenTheyHoldUnfinishedRequests(string start, int padding, int expected)
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), patience: NoTimeout);
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clientTimeout: NoTimeout);
         using var clients = new RawClients(api.Port);
         for (var i = 0; i < 2 * expected; i++)
         {
@@ -90,7 +90,7 @@ public class RestLoadTests
         var tls = new RestTlsOptions(
             files.ServerCertificate, files.ServerKey, null, null, null, ClientVerification.None);
         await using var api = await RunningApi.StartAsync(
-            Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls }, patience: NoTimeout);
+            Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls }, clientTimeout: NoTimeout);
         using var clients = new RawClients(api.Port);
         for (var i = 0; i < 200; i++)
         {

@@ -248,7 +248,7 @@ public sealed class Under_TLS : IDisposable
     public async Task Clients_that_never_begin_the_handshake_keep_nobody_waiting_and_are_dropped()
     {
         await using var api = await RunningApi.StartAsync(
-            Nodes.Primary(RunningApi.Clock), Options(ClientVerification.None), patience: TimeSpan.FromSeconds(6));
+            Nodes.Primary(RunningApi.Clock), Options(ClientVerification.None), clientTimeout: TimeSpan.FromSeconds(6));
         var idle = new List<System.Net.Sockets.Socket>();
         for (var i = 0; i < 500; i++)
         {

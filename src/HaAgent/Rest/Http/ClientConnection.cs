@@ -26,7 +26,7 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>A received byte is held in a buffer, and again as a UTF-16 string or in the copy of a body.</summary>
     private const int CostPerReceivedByte = 3;
 
-    /// <summary>So many received bytes are included in <see cref="TlsCost"/>.</summary>
+    /// <summary>The size of a TLS handshake, which <see cref="TlsCost"/> already includes.</summary>
     private const int HandshakeBytes = 4 << 10;
 
     /// <summary>Enough for a TLS handshake and a short request.</summary>
@@ -240,7 +240,7 @@ internal sealed class ClientConnection : ConnectionContext
 
     private async ValueTask<int> WaitForSlowReaderAsync(ValueTask<int> sending)
     {
-        using var timeout = new CancellationTokenSource(_parts.Patience);
+        using var timeout = new CancellationTokenSource(_parts.ClientTimeout);
         timeout.Token.Register(Abort);
         Charge(unsentBytes: Math.Max(_replyBytes, WriteBufferSize));
         try

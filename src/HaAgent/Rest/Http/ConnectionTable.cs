@@ -20,7 +20,7 @@ internal sealed class ConnectionTable : IDisposable
     /// <summary>For the first small action of an address: a refused <c>POST /failsafe</c> demotes the leader.</summary>
     private const int ReservedActions = 64;
 
-    /// <summary>So many bytes of a body count as one more action, because parsed JSON is many times larger.</summary>
+    /// <summary>Each 64 KiB of a body counts as one more action, because parsed JSON is many times larger.</summary>
     private const int BodyBytesPerAction = 64 << 10;
 
     private const int MaxIdleCost = ClientConnection.BaseCost + (4 << 10);

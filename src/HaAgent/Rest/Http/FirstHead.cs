@@ -16,12 +16,12 @@ internal static class FirstHead
 
     /// <returns>The request for Kestrel instead of what was read; null when Kestrel can read it as it is.</returns>
     /// <exception cref="OperationCanceledException">The head did not come in time.</exception>
-    public static async ValueTask<OddRequest?> LookAsync(PipeReader input, CancellationToken patience)
+    public static async ValueTask<OddRequest?> LookAsync(PipeReader input, CancellationToken timeout)
     {
         long seen = 0;
         while (true)
         {
-            var read = await input.ReadAsync(patience).ConfigureAwait(false);
+            var read = await input.ReadAsync(timeout).ConfigureAwait(false);
             var buffer = read.Buffer.Slice(AfterEmptyLines(read.Buffer));
             seen = Math.Min(seen, buffer.Length);
             var isWhole = IsWhole(buffer, seen);

@@ -9,14 +9,14 @@ namespace HaAgent.Rest.Http;
 
 /// <summary>What all connections of a listener share.</summary>
 /// <param name="SecureWriter">Writes to encrypted connections, which may get other extra headers.</param>
-/// <param name="Patience">For the TLS handshake, for the first head of a connection, for any later one once begun, and with a slow client.</param>
+/// <param name="ClientTimeout">For the TLS handshake, the headers of a request, and a slow client.</param>
 internal sealed record ConnectionParts(
     Func<RestRequest, ValueTask<HttpReply>> Answer,
     ReplyWriter Writer,
     ReplyWriter SecureWriter,
     TlsDoor Tls,
     TimeProvider Clock,
-    TimeSpan Patience)
+    TimeSpan ClientTimeout)
 {
     public required ILogger Logger { get; init; }
 
@@ -216,27 +216,27 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
     /// <returns>False: the client did not get in, or went away.</returns>
     private async ValueTask<bool> OpenAsync()
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(parts.Patience);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        timeout.CancelAfter(parts.ClientTimeout);
         if (_identity is not null)
         {
             // A client that sends nothing gets no TLS session.
-            _ = await client.Stream.ReadAsync(Memory<byte>.Empty, patience.Token);
+            _ = await client.Stream.ReadAsync(Memory<byte>.Empty, timeout.Token);
             await client.NextTurn();
             client.BeginTls();
-            _secured = await parts.Tls.OpenAsync(_identity, client.Stream, RemoteAddress, patience.Token);
+            _secured = await parts.Tls.OpenAsync(_identity, client.Stream, RemoteAddress, timeout.Token);
             if (_secured is null)
             {
                 return false;
             }
 
-            patience.CancelAfter(parts.Patience);
+            timeout.CancelAfter(parts.ClientTimeout);
         }
 
         var stream = _secured?.Stream ?? client.Stream;
         var input = new RequestReader(PipeReader.Create(stream, ReaderOptions), client, RefuseTruncatedBodyAsync);
         _pipes = new(input, PipeWriter.Create(stream, WriterOptions));
-        _odd = await FirstHead.LookAsync(input, patience.Token).ConfigureAwait(false);
+        _odd = await FirstHead.LookAsync(input, timeout.Token).ConfigureAwait(false);
         _answers = new(_pipes.Output, _secured is null ? parts.Writer : parts.SecureWriter);
         client.Transport = new Transport(_odd?.Before(input) ?? input, _answers);
         return true;

@@ -17,7 +17,7 @@ internal sealed class HttpListener : IAsyncDisposable
     public const int MaxHeaderBytes = 32768;
 
     /// <summary>What a client usually has for the TLS handshake, for a head, and before it may be dropped for being slow.</summary>
-    public static readonly TimeSpan UsualPatience = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan DefaultClientTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Between two requests. Longer than the pause between two checks of common monitors.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(75);
@@ -33,7 +33,7 @@ internal sealed class HttpListener : IAsyncDisposable
     private HttpListener(int backlog, ConnectionParts parts, ILoggerFactory logs)
     {
         _parts = parts;
-        var slowest = new MinDataRate(SlowestClient, gracePeriod: parts.Patience);
+        var slowest = new MinDataRate(SlowestClient, gracePeriod: parts.ClientTimeout);
         var options = new KestrelServerOptions
         {
             AddServerHeader = false,
@@ -44,7 +44,7 @@ internal sealed class HttpListener : IAsyncDisposable
                 MaxRequestHeadersTotalSize = MaxHeaderBytes,
                 MaxRequestHeaderCount = 100,
                 MaxRequestBodySize = RestRequest.MaxBody,
-                RequestHeadersTimeout = parts.Patience,
+                RequestHeadersTimeout = parts.ClientTimeout,
                 KeepAliveTimeout = IdleTimeout,
                 MinRequestBodyDataRate = slowest,
                 MinResponseDataRate = slowest,
@@ -96,8 +96,8 @@ internal sealed class HttpListener : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(1));
-        await _kestrel.StopAsync(patience.Token).ConfigureAwait(false);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+        await _kestrel.StopAsync(timeout.Token).ConfigureAwait(false);
         _kestrel.Dispose();
         _transport.Dispose();
         _stop.Dispose();

@@ -30,12 +30,12 @@ internal sealed class TlsConnection : IAsyncDisposable
     /// <exception cref="IOException">The client went away.</exception>
     /// <exception cref="OperationCanceledException">It took too long, or the connection was aborted.</exception>
     public static async Task<TlsConnection> OpenAsync(
-        Stream transport, SslServerAuthenticationOptions options, CancellationToken patience)
+        Stream transport, SslServerAuthenticationOptions options, CancellationToken timeout)
     {
         var stream = new ClientStream(transport);
         try
         {
-            await stream.AuthenticateAsServerAsync(options, patience).ConfigureAwait(false);
+            await stream.AuthenticateAsServerAsync(options, timeout).ConfigureAwait(false);
             return new(stream);
         }
         catch (AuthenticationException e) when (stream.Refusal is not null)

@@ -56,11 +56,11 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
     /// <summary>The handshake.</summary>
     /// <returns>Null: the client went away, or did not get in; it has been told by the protocol.</returns>
     public async ValueTask<TlsConnection?> OpenAsync(
-        TlsIdentity identity, Stream transport, IPAddress? client, CancellationToken patience)
+        TlsIdentity identity, Stream transport, IPAddress? client, CancellationToken timeout)
     {
         try
         {
-            return await TlsConnection.OpenAsync(transport, identity.Handshake, patience).ConfigureAwait(false);
+            return await TlsConnection.OpenAsync(transport, identity.Handshake, timeout).ConfigureAwait(false);
         }
         catch (ClientRefusedException e)
         {
