@@ -8,10 +8,10 @@ namespace HaAgent.Simulation;
 internal static class Program
 {
     private const string Usage = """
-        sim COUNT [--from SEED] [--threads N] [--first] [--laws L,...] [--no-coverage] [--hashes FILE]
+        sim COUNT [--from SEED] [--threads N] [--first] [--laws L,...] [--no-coverage] [--trace FILE]
                                                                           run COUNT histories; --first: stop at the first violation;
                                                                           --laws: only those of these laws count;
-                                                                          --hashes: write what each came to, to compare two builds
+                                                                          --trace: write a digest of the decisions, to compare two builds
         sim --seed SEED [--quiet]                                         replay one history and show its journal
         sim --transcript FILE [SEED]                                      play a transcript and show its journal
         """;
@@ -41,9 +41,9 @@ internal static class Program
         campaign.Run(
             Value(args, "--from") ?? 1, count, (int)(Value(args, "--threads") ?? (ulong)Environment.ProcessorCount), args.Contains("--first"),
             Text(args, "--laws")?.Split(','));
-        if (Text(args, "--hashes") is { } hashes)
+        if (Text(args, "--trace") is { } traceFile)
         {
-            File.WriteAllLines(hashes, campaign.Hashes.Select(history => string.Create(CultureInfo.InvariantCulture, $"{history.Key} {history.Value:x16}")));
+            File.WriteAllLines(traceFile, campaign.Traces.Select(trace => $"{trace.Key} {trace.Value}"));
         }
 
         Report.Summary(campaign, Console.Out);

@@ -32,6 +32,7 @@ internal sealed class Campaign
 {
     private readonly SortedDictionary<string, long> _coverage = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, ulong> _hashes = [];
+    private readonly SortedDictionary<ulong, DecisionTrace> _traces = [];
     private readonly ConcurrentQueue<Outcome> _failed = new();
     private long _next;
     private long _events;
@@ -43,6 +44,9 @@ internal sealed class Campaign
 
     /// <summary>Of the journals, by seed. A change that only puts code elsewhere keeps them.</summary>
     public IReadOnlyDictionary<ulong, ulong> Hashes => _hashes;
+
+    /// <summary>The decisions of each history, by seed.</summary>
+    public IReadOnlyDictionary<ulong, DecisionTrace> Traces => _traces;
 
     public IReadOnlyCollection<Outcome> Failed => _failed;
     public long Done => _done;
@@ -74,7 +78,9 @@ internal sealed class Campaign
     {
         while (Interlocked.Increment(ref _next) is var i && i < count && !(stopAtFirst && !_failed.IsEmpty))
         {
-            var (outcome, history) = Outcome.Of(from + (ulong)i);
+            var trace = new DecisionTrace();
+            var (outcome, history) = Outcome.Of(from + (ulong)i, prepared =>
+                prepared.Cluster.Turned += (node, status) => trace.Add(prepared.World.Time.Now, node.Name, status));
             lock (_coverage)
             {
                 foreach (var (what, times) in history.World.Coverage)
@@ -83,6 +89,7 @@ internal sealed class Campaign
                 }
 
                 _hashes[outcome.Seed] = outcome.Hash;
+                _traces[outcome.Seed] = trace;
                 _done++;
                 _events += outcome.Events;
                 _simulatedTicks += outcome.Simulated.Ticks;
