@@ -19,22 +19,22 @@ internal static class CtlProgram
         var stop = host.Interrupts.Stop;
         try
         {
-            return await DispatchAsync(words, host, stop).ConfigureAwait(false);
+            return await DispatchAsync(words, host, stop);
         }
         catch (UsageException misuse)
         {
-            await terminal.Error.WriteAsync(UsageText.Error(host.Program, misuse)).ConfigureAwait(false);
+            await terminal.Error.WriteAsync(UsageText.Error(host.Program, misuse));
             return Misused;
         }
         catch (Exception failure) when (failure is CtlException or ConfigurationException)
         {
-            await terminal.Error.WriteAsync($"Error: {failure.Message}\n").ConfigureAwait(false);
+            await terminal.Error.WriteAsync($"Error: {failure.Message}\n");
             return Failure;
         }
         catch (Exception end)
             when (end is AbortedException || (end is OperationCanceledException && stop.IsCancellationRequested))
         {
-            await terminal.Error.WriteAsync("Aborted!\n").ConfigureAwait(false);
+            await terminal.Error.WriteAsync("Aborted!\n");
             return Failure;
         }
     }
@@ -48,7 +48,7 @@ internal static class CtlProgram
             var asked = globals.Has(CommonOptions.Help);
             var help = new HelpText(host.Program, isColoured && asked)
                 .Render(CommonOptions.Global, [.. CommandTable.All.Select(known => known.Spec)]);
-            await (asked ? host.Terminal.Out : host.Terminal.Error).WriteAsync(help).ConfigureAwait(false);
+            await (asked ? host.Terminal.Out : host.Terminal.Error).WriteAsync(help);
             return asked ? Success : Misused;
         }
 
@@ -56,7 +56,7 @@ internal static class CtlProgram
         var args = WordParser.Command(command.Spec, left[1..]);
         if (args.Has(CommonOptions.Help))
         {
-            await host.Terminal.Out.WriteAsync(new HelpText(host.Program, isColoured).Render(command.Spec)).ConfigureAwait(false);
+            await host.Terminal.Out.WriteAsync(new HelpText(host.Program, isColoured).Render(command.Spec));
             return Success;
         }
 
@@ -70,7 +70,7 @@ internal static class CtlProgram
             globals.Text(CommonOptions.DcsUrl) ?? NotEmpty(host.Variable("DCS_URL")),
             globals.Has(CommonOptions.Insecure));
         using var ctl = new CtlContext(host, options);
-        await command.RunAsync(args, ctl, stop).ConfigureAwait(false);
+        await command.RunAsync(args, ctl, stop);
         return Success;
     }
 

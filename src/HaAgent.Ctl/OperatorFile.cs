@@ -10,8 +10,8 @@ internal static class OperatorFile
         try
         {
             return file == "-"
-                ? await ctl.Terminal.ReadToEndAsync(stop).ConfigureAwait(false)
-                : await File.ReadAllTextAsync(file, stop).ConfigureAwait(false);
+                ? await ctl.Terminal.ReadToEndAsync(stop)
+                : await File.ReadAllTextAsync(file, stop);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -24,7 +24,7 @@ internal static class Program
         var sources = new ConfiguredSources(environment, TimeProvider.System);
         var sql = new NpgsqlServers(environment.GetValueOrDefault);
         var host = new CtlHost(CalledBy(), terminal, TimeProvider.System, environment.GetValueOrDefault, sources, sql, interrupts);
-        return await CtlProgram.RunAsync(args, host).ConfigureAwait(false);
+        return await CtlProgram.RunAsync(args, host);
     }
 
     /// <summary>The name by which the program was called. A symbolic link such as <c>patronictl</c> changes it.</summary>

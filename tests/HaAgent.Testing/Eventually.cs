@@ -23,8 +23,7 @@ public static class Eventually
         string what, TimeSpan within, Func<Task<bool>> condition, CancellationToken stop = default)
     {
         var started = Clock.GetTimestamp();
-        await YieldsAsync<object>(what, within, async () => await condition().ConfigureAwait(false) ? Fulfilled : null, stop)
-            .ConfigureAwait(false);
+        await YieldsAsync<object>(what, within, async () => await condition() ? Fulfilled : null, stop);
         return Clock.GetElapsedTime(started);
     }
 
@@ -46,7 +45,7 @@ public static class Eventually
             var asked = Clock.GetTimestamp();
             try
             {
-                if (await attempt().ConfigureAwait(false) is { } result)
+                if (await attempt() is { } result)
                 {
                     return result;
                 }
@@ -65,7 +64,7 @@ public static class Eventually
 
             // A question that logs in to PostgreSQL is expensive. Asked without rest, it takes the processors from what it waits for.
             var rest = Math.Clamp(3 * Clock.GetElapsedTime(asked).Ticks, Pause.Ticks, LongestPause.Ticks);
-            await Task.Delay(TimeSpan.FromTicks(rest), Clock, stop).ConfigureAwait(false);
+            await Task.Delay(TimeSpan.FromTicks(rest), Clock, stop);
         }
     }
 
@@ -77,12 +76,12 @@ public static class Eventually
         var started = Clock.GetTimestamp();
         while (Clock.GetElapsedTime(started) is var elapsed && elapsed < during)
         {
-            if (!await condition().ConfigureAwait(false))
+            if (!await condition())
             {
                 throw new InvalidOperationException($"Stopped holding after {elapsed.TotalSeconds:0.00} s: {what}.");
             }
 
-            await Task.Delay(Pause, Clock, stop).ConfigureAwait(false);
+            await Task.Delay(Pause, Clock, stop);
         }
     }
 

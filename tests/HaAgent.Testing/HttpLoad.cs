@@ -17,7 +17,7 @@ public sealed record HttpLoad(string Rate, string Median, string Within, string 
         var result = (await Command.RunAsync(
             InstalledPrograms.Wrk,
             ["--threads", "1", "--connections", clients, "--duration", $"{length}s", "--latency", url],
-            TimeSpan.FromSeconds(60)).ConfigureAwait(false)).OrThrow();
+            TimeSpan.FromSeconds(60))).OrThrow();
         var lines = result.Out.Split('\n').Select(line => line.Trim()).ToArray();
         return new HttpLoad(Of("Requests/sec:"), Of("50%"), Of("99%"), string.Join("; ", lines.Where(IsTrouble)));
 

@@ -27,7 +27,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
     {
         var (name, slot) = (args.One(CommonOptions.Cluster)!, args.One(Slot)!); // the parser requires both
         await using var store = ctl.Open(name);
-        var recreated = (await store.ReadAsync(stop).ConfigureAwait(false)).RecreatedSlots;
+        var recreated = (await store.ReadAsync(stop)).RecreatedSlots;
         if (!recreated.Contains(slot))
         {
             throw new CtlException(
@@ -35,7 +35,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         }
 
         var rest = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
-        var outcome = await store.WriteRecreatedSlotsAsync(rest, recreated.Version, stop).ConfigureAwait(false);
+        var outcome = await store.WriteRecreatedSlotsAsync(rest, recreated.Version, stop);
         if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(

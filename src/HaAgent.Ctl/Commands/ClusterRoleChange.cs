@@ -28,7 +28,7 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
     {
         var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         var leader = cluster.LeaderMember ?? throw new CtlException($"Cluster has no leader, {Noun} is not possible");
         if (leader.Role == targetRole)
         {
@@ -43,7 +43,7 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
         ctl.Terminal.Line("Current cluster topology");
         ctl.Terminal.Out.Write(MemberTable.Render(cluster, name));
         if (!args.Has(CommonOptions.Force)
-            && !await ctl.Prompts.ConfirmAsync($"Are you sure you want to {verb} {name} cluster?", stop).ConfigureAwait(false))
+            && !await ctl.Prompts.ConfirmAsync($"Are you sure you want to {verb} {name} cluster?", stop))
         {
             throw new CtlException($"Aborted cluster {Noun}");
         }
@@ -51,19 +51,19 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
         // After the prompt, which may have been open for a long time.
         if (!IsDemotion && !args.Has(PromoteClusterCommand.AcceptDataLoss))
         {
-            await PromotionLossCheck.RequireNoLossAsync(ctl, store, leader, stop).ConfigureAwait(false);
+            await PromotionLossCheck.RequireNoLossAsync(ctl, store, leader, stop);
         }
 
-        await SendAsync(store, leader, name, standby, stop).ConfigureAwait(false);
-        await AwaitAsync(store, leader, stop).ConfigureAwait(false);
-        ctl.Terminal.Out.Write(MemberTable.Render(await store.ReadAsync(stop).ConfigureAwait(false), name));
+        await SendAsync(store, leader, name, standby, stop);
+        await AwaitAsync(store, leader, stop);
+        ctl.Terminal.Out.Write(MemberTable.Render(await store.ReadAsync(stop), name));
     }
 
     private async Task SendAsync(
         IClusterStore store, Member leader, string name, JsonObject? standby, CancellationToken stop)
     {
         var body = new JsonObject { ["standby_cluster"] = standby };
-        var answer = await ctl.Api.SendAsync(HttpMethod.Patch, leader, "config", body, MemberApi.Promptly, stop).ConfigureAwait(false);
+        var answer = await ctl.Api.SendAsync(HttpMethod.Patch, leader, "config", body, MemberApi.Promptly, stop);
         var refusal = answer switch
         {
             ApiAnswer.Answered { Code: 200 } => null,
@@ -109,8 +109,8 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
     {
         while (true)
         {
-            await Task.Delay(PollInterval, ctl.Clock, stop).ConfigureAwait(false);
-            var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+            await Task.Delay(PollInterval, ctl.Clock, stop);
+            var cluster = await store.ReadAsync(stop);
             var leader = cluster.LeaderMember;
             var previous = cluster.Find(before.Name);
             if (leader is { IsRunning: true } && leader.Role == targetRole && (!IsDemotion || previous is { IsRunning: true }))
@@ -120,7 +120,7 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
             }
 
             ctl.Terminal.Line($"{ctl.Timestamp()} {Progress(leader, IsDemotion && leader?.Name != before.Name ? previous : null)}");
-            await ctl.Terminal.Out.FlushAsync(stop).ConfigureAwait(false);
+            await ctl.Terminal.Out.FlushAsync(stop);
         }
     }
 

@@ -26,7 +26,7 @@ internal sealed class DsnCommand : CtlCommand
     {
         var (role, member) = MemberSelection.RoleOrMember(args);
         await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         var address = MemberSelection.Candidates(cluster, role ?? "leader", member).Select(MemberAddress.Of).FirstOrDefault()
             ?? throw new CtlException("Can not find a suitable member");
         ctl.Terminal.Line(string.Create(CultureInfo.InvariantCulture, $"host={address.Host} port={address.Port}"));

@@ -47,18 +47,18 @@ internal sealed class EditConfigCommand : CtlCommand
     {
         var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         var stored = cluster.Config ?? throw new CtlException($"The config key does not exist in the cluster {name}");
 
         var before = StoredConfig.Parse(stored);
-        var after = await EditAsync(ctl, args, name, before, stop).ConfigureAwait(false);
+        var after = await EditAsync(ctl, args, name, before, stop);
         if (SecretMask.Restore(after, before) is { } masked)
         {
             throw new CtlException(
                 $"{masked} contains {SecretMask.Text}, which GET /config shows for a secret. Give the real value.");
         }
 
-        await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop).ConfigureAwait(false);
+        await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop);
         if (StoredConfig.Same(before, after))
         {
             if (!args.Has(Quiet))
@@ -72,12 +72,12 @@ internal sealed class EditConfigCommand : CtlCommand
         if (!args.Has(Quiet))
         {
             var diff = UnifiedDiff.Of(StoredConfig.Yaml(before), StoredConfig.Yaml(after));
-            await DiffDisplay.ShowAsync(ctl, diff, stop).ConfigureAwait(false);
+            await DiffDisplay.ShowAsync(ctl, diff, stop);
         }
 
-        if (await MayWriteAsync(ctl, args, stop).ConfigureAwait(false))
+        if (await MayWriteAsync(ctl, args, stop))
         {
-            var outcome = await store.WriteConfigAsync(JsonText.Compact(after), stored.Version, stop).ConfigureAwait(false);
+            var outcome = await store.WriteConfigAsync(JsonText.Compact(after), stored.Version, stop);
             Report(ctl, outcome);
         }
     }
@@ -87,7 +87,7 @@ internal sealed class EditConfigCommand : CtlCommand
     {
         if (!args.Has(Set) && !args.Has(Parameter) && !args.Has(ApplyFile) && !args.Has(ReplaceFile))
         {
-            var text = await ExternalEditor.EditAsync(ctl, name, StoredConfig.Yaml(before), stop).ConfigureAwait(false);
+            var text = await ExternalEditor.EditAsync(ctl, name, StoredConfig.Yaml(before), stop);
             return Map(text, "the edited configuration");
         }
 
@@ -95,12 +95,12 @@ internal sealed class EditConfigCommand : CtlCommand
         if (args.Text(ReplaceFile) is { } replacement)
         {
             after.Clear();
-            MergePatch.Apply(after, await ReadAsync(ctl, replacement, stop).ConfigureAwait(false));
+            MergePatch.Apply(after, await ReadAsync(ctl, replacement, stop));
         }
 
         if (args.Text(ApplyFile) is { } patch)
         {
-            MergePatch.Apply(after, await ReadAsync(ctl, patch, stop).ConfigureAwait(false));
+            MergePatch.Apply(after, await ReadAsync(ctl, patch, stop));
         }
 
         Array.ForEach(args.All(Set), pair => SettingPath.Apply(after, pair));
@@ -109,7 +109,7 @@ internal sealed class EditConfigCommand : CtlCommand
     }
 
     private static async Task<JsonObject> ReadAsync(CtlContext ctl, string file, CancellationToken stop) =>
-        Map(await OperatorFile.ReadAsync(ctl, file, stop).ConfigureAwait(false), file == "-" ? "stdin" : file);
+        Map(await OperatorFile.ReadAsync(ctl, file, stop), file == "-" ? "stdin" : file);
 
     private static JsonObject Map(string text, string source) => Yaml11.Parse(text, source) as JsonObject
         ?? throw new CtlException($"{source} is not a YAML map: write settings as 'name: value'.");
@@ -128,7 +128,7 @@ internal sealed class EditConfigCommand : CtlCommand
             return false;
         }
 
-        return await ctl.Prompts.ConfirmAsync("Apply these changes?", stop).ConfigureAwait(false);
+        return await ctl.Prompts.ConfirmAsync("Apply these changes?", stop);
     }
 
     private static void Report(CtlContext ctl, WriteOutcome outcome)

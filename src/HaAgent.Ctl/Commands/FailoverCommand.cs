@@ -25,23 +25,23 @@ internal sealed class FailoverCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
         var force = args.Has(CommonOptions.Force);
-        await using var change = await RoleChange.BeginAsync(ctl, "failover", args, stop).ConfigureAwait(false);
-        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, stop).ConfigureAwait(false)
+        await using var change = await RoleChange.BeginAsync(ctl, "failover", args, stop);
+        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, stop)
             ?? throw new CtlException("Failover could be performed only to a specific candidate");
         change.CheckCandidate(candidate);
 
         if (!force)
         {
             if (IsAsynchronous(change, candidate) && !await ctl.Prompts.ConfirmAsync(
-                $"Are you sure you want to failover to the asynchronous node {candidate}?", stop).ConfigureAwait(false))
+                $"Are you sure you want to failover to the asynchronous node {candidate}?", stop))
             {
                 throw new CtlException("Aborting failover");
             }
 
-            await change.ConfirmAsync(at: null, stop).ConfigureAwait(false);
+            await change.ConfirmAsync(at: null, stop);
         }
 
-        await change.AskAsync(leader: null, candidate, at: null, stop).ConfigureAwait(false);
+        await change.AskAsync(leader: null, candidate, at: null, stop);
     }
 
     private static bool IsAsynchronous(RoleChange change, string candidate) => change.Config.IsSynchronousMode

@@ -34,14 +34,14 @@ internal sealed class FlushCommand : CtlCommand
     {
         var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         if (args.One(Target) == "restart")
         {
-            await RestartsAsync(args, ctl, cluster, name, stop).ConfigureAwait(false);
+            await RestartsAsync(args, ctl, cluster, name, stop);
         }
         else
         {
-            await SwitchoverAsync(ctl, store, cluster, name, stop).ConfigureAwait(false);
+            await SwitchoverAsync(ctl, store, cluster, name, stop);
         }
     }
 
@@ -51,7 +51,7 @@ internal sealed class FlushCommand : CtlCommand
         var members = MemberSelection.Choose(ctl, cluster, name, MembersAsked.By(args));
         if (!args.Has(CommonOptions.Force))
         {
-            await MemberSelection.ConfirmAsync(ctl, "flush", members, stop).ConfigureAwait(false);
+            await MemberSelection.ConfirmAsync(ctl, "flush", members, stop);
         }
 
         var report = new ActionReport(ctl);
@@ -59,7 +59,7 @@ internal sealed class FlushCommand : CtlCommand
         {
             if (ScheduledRestart.IsOn(member))
             {
-                await ScheduledRestart.DeleteAsync(ctl, report, member, silent: false, stop).ConfigureAwait(false);
+                await ScheduledRestart.DeleteAsync(ctl, report, member, silent: false, stop);
             }
             else
             {
@@ -76,7 +76,7 @@ internal sealed class FlushCommand : CtlCommand
         if (cluster.IsUnreadable(DcsRecord.Failover))
         {
             // A Patroni member would answer that no switchover is scheduled.
-            await ClearAsync(store, cluster.Failover.Version, stop).ConfigureAwait(false);
+            await ClearAsync(store, cluster.Failover.Version, stop);
             ctl.Terminal.Line("Success: unreadable switchover request deleted");
             return;
         }
@@ -89,8 +89,7 @@ internal sealed class FlushCommand : CtlCommand
 
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
-            var answer = await ctl.Api.SendAsync(HttpMethod.Delete, member, "switchover", body: null, MemberApi.Promptly, stop)
-                .ConfigureAwait(false);
+            var answer = await ctl.Api.SendAsync(HttpMethod.Delete, member, "switchover", body: null, MemberApi.Promptly, stop);
             if (IsFinal(ctl, member, answer))
             {
                 return;
@@ -98,12 +97,12 @@ internal sealed class FlushCommand : CtlCommand
         }
 
         ctl.Terminal.Line($"{ctl.Timestamp(5)} Could not find any accessible member of cluster {name}");
-        await ClearAsync(store, request.Version, stop).ConfigureAwait(false);
+        await ClearAsync(store, request.Version, stop);
     }
 
     private static async Task ClearAsync(IClusterStore store, DcsVersion version, CancellationToken stop)
     {
-        if (await store.ClearFailoverAsync(version, stop).ConfigureAwait(false) != WriteOutcome.Written)
+        if (await store.ClearFailoverAsync(version, stop) != WriteOutcome.Written)
         {
             throw new CtlException("The store did not confirm that the switchover is taken back: see the list command, then try again.");
         }

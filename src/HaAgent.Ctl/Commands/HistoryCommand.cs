@@ -31,7 +31,7 @@ internal sealed class HistoryCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
         await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         if (cluster.IsUnreadable(DcsRecord.History))
         {
             ctl.Log.Warning("The history in the DCS is unreadable; the leader rewrites it");

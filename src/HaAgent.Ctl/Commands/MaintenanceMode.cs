@@ -19,13 +19,13 @@ internal static class MaintenanceMode
     {
         var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         if (ClusterConfig.Of(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
         {
             throw new CtlException(pause ? "Cluster is already paused" : "Cluster is not paused");
         }
 
-        var answer = await SendAsync(ctl, cluster, pause, stop).ConfigureAwait(false);
+        var answer = await SendAsync(ctl, cluster, pause, stop);
         if (answer.Code != 200)
         {
             ctl.Terminal.Line(string.Create(
@@ -34,7 +34,7 @@ internal static class MaintenanceMode
         }
         else if (args.Has(Wait))
         {
-            await AwaitAsync(ctl, store, cluster, pause, stop).ConfigureAwait(false);
+            await AwaitAsync(ctl, store, cluster, pause, stop);
         }
         else
         {
@@ -50,8 +50,7 @@ internal static class MaintenanceMode
         {
             // Patroni resumes by removing the key, not by storing false.
             var body = new JsonObject { ["pause"] = pause ? JsonValue.Create(true) : null };
-            var answer = await ctl.Api.SendAsync(HttpMethod.Patch, member, "config", body, MemberApi.Promptly, stop)
-                .ConfigureAwait(false);
+            var answer = await ctl.Api.SendAsync(HttpMethod.Patch, member, "config", body, MemberApi.Promptly, stop);
             switch (answer)
             {
                 case ApiAnswer.Answered answered:
@@ -72,14 +71,14 @@ internal static class MaintenanceMode
         CtlContext ctl, IClusterStore store, ClusterState before, bool pause, CancellationToken stop)
     {
         ctl.Terminal.Line($"'{Verb(pause)}' request sent, waiting until it is recognized by all nodes");
-        await ctl.Terminal.Out.FlushAsync(stop).ConfigureAwait(false);
+        await ctl.Terminal.Out.FlushAsync(stop);
 
         // The agents publish the flag in their next cycle. One more second is for the last one's write.
         var loopWait = ClusterConfig.Of(before).LoopWaitSeconds;
         string[] remaining = [];
         for (var second = 0; second <= loopWait; second++)
         {
-            var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+            var cluster = await store.ReadAsync(stop);
             remaining = [.. cluster.Members
                 .Where(member => member.ApiUrl is not null && member.Pause != pause)
                 .Select(member => member.Name.Value)];
@@ -89,7 +88,7 @@ internal static class MaintenanceMode
                 return;
             }
 
-            await Task.Delay(PollInterval, ctl.Clock, stop).ConfigureAwait(false);
+            await Task.Delay(PollInterval, ctl.Clock, stop);
         }
 
         ctl.Terminal.Line(string.Create(

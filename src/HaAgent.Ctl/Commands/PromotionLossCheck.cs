@@ -13,14 +13,13 @@ internal static class PromotionLossCheck
     {
         // The leader receives missing WAL first, for as long as that makes progress.
         var answer = await ctl.Api
-            .SendAsync(HttpMethod.Post, leader, "check-promotion", body: null, MemberApi.Patiently, stop)
-            .ConfigureAwait(false);
+            .SendAsync(HttpMethod.Post, leader, "check-promotion", body: null, MemberApi.Patiently, stop);
         if (answer is not ApiAnswer.Answered { Code: 200 })
         {
             throw Refusal(Explain(ctl, leader, answer));
         }
 
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         if (cluster.LeaderName != leader.Name)
         {
             throw Refusal($"{leader.Name} lost the leader lock during the check.\nTry again.");

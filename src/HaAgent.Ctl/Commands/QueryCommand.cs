@@ -54,16 +54,16 @@ internal sealed class QueryCommand : CtlCommand
                 : "You need to specify either --command or --file");
         }
 
-        var password = args.Has(Password) ? await ctl.Prompts.AskSecretAsync("Password", stop).ConfigureAwait(false) : null;
+        var password = args.Has(Password) ? await ctl.Prompts.AskSecretAsync("Password", stop) : null;
         await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
-        var sql = args.Text(Command) ?? await OperatorFile.ReadAsync(ctl, args.Text(File)!, stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
+        var sql = args.Text(Command) ?? await OperatorFile.ReadAsync(ctl, args.Text(File)!, stop);
         var target = Target(args, cluster, role, member, password);
 
         var interval = Watching.Interval(args);
         while (true)
         {
-            var answer = target is null ? new SqlAnswer.OtherRole() : await ctl.Sql.QueryAsync(target, sql, stop).ConfigureAwait(false);
+            var answer = target is null ? new SqlAnswer.OtherRole() : await ctl.Sql.QueryAsync(target, sql, stop);
             var output = new QueryOutput(OutputFormats.ParseLeniently(args.Text(Format)), args.Text(Delimiter) ?? "\t");
             ctl.Terminal.Out.Write(answer switch
             {
@@ -77,8 +77,8 @@ internal sealed class QueryCommand : CtlCommand
                 return;
             }
 
-            await ctl.Terminal.Out.FlushAsync(stop).ConfigureAwait(false);
-            await Task.Delay(pause, ctl.Clock, stop).ConfigureAwait(false);
+            await ctl.Terminal.Out.FlushAsync(stop);
+            await Task.Delay(pause, ctl.Clock, stop);
         }
     }
 

@@ -39,14 +39,14 @@ internal sealed class ReinitCommand : CtlCommand
     {
         var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
-        var members = await ChooseAsync(args, ctl, cluster, name, stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
+        var members = await ChooseAsync(args, ctl, cluster, name, stop);
 
         var report = new ActionReport(ctl);
         var started = new List<Member>();
         foreach (var member in members)
         {
-            if (await StartAsync(args, ctl, report, member, stop).ConfigureAwait(false))
+            if (await StartAsync(args, ctl, report, member, stop))
             {
                 started.Add(member);
             }
@@ -54,7 +54,7 @@ internal sealed class ReinitCommand : CtlCommand
 
         if (args.Has(Wait))
         {
-            await AwaitAsync(ctl, started, stop).ConfigureAwait(false);
+            await AwaitAsync(ctl, started, stop);
         }
 
         report.End();
@@ -69,12 +69,12 @@ internal sealed class ReinitCommand : CtlCommand
         if (names.Length == 0)
         {
             // This removes data. It must not happen to all members because somebody forgot a name.
-            members = force ? [] : [await AskAsync(ctl, members, stop).ConfigureAwait(false)];
+            members = force ? [] : [await AskAsync(ctl, members, stop)];
         }
 
         if (!force)
         {
-            await MemberSelection.ConfirmAsync(ctl, Action, members, stop).ConfigureAwait(false);
+            await MemberSelection.ConfirmAsync(ctl, Action, members, stop);
         }
 
         return members;
@@ -83,7 +83,7 @@ internal sealed class ReinitCommand : CtlCommand
     private static async Task<Member> AskAsync(CtlContext ctl, Member[] members, CancellationToken stop)
     {
         var answer = await ctl.Prompts
-            .AskAsync($"Which member do you want to reinitialize [{MemberSelection.Names(members)}]?", "", stop).ConfigureAwait(false);
+            .AskAsync($"Which member do you want to reinitialize [{MemberSelection.Names(members)}]?", "", stop);
         return Array.Find(members, member => member.Name.Value == answer) ?? throw new CtlException($"{answer} is not a member of cluster");
     }
 
@@ -95,7 +95,7 @@ internal sealed class ReinitCommand : CtlCommand
         while (true)
         {
             var body = new JsonObject { ["force"] = force, ["from_leader"] = args.Has(FromLeader) };
-            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, Action, body, MemberApi.Promptly, stop).ConfigureAwait(false);
+            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, Action, body, MemberApi.Promptly, stop);
             if (report.Tell(member, Action, answer))
             {
                 return true;
@@ -104,7 +104,7 @@ internal sealed class ReinitCommand : CtlCommand
             if (force
                 || answer is not ApiAnswer.Answered refused
                 || !refused.Body.EndsWith(" already in progress", StringComparison.Ordinal)
-                || !await ctl.Prompts.ConfirmAsync("Do you want to cancel it and reinitialize anyway?", stop).ConfigureAwait(false))
+                || !await ctl.Prompts.ConfirmAsync("Do you want to cancel it and reinitialize anyway?", stop))
             {
                 return false;
             }
@@ -122,14 +122,14 @@ internal sealed class ReinitCommand : CtlCommand
             if (waitingFor.Count != shown)
             {
                 ctl.Terminal.Line($"Waiting for reinitialize to complete on: {MemberSelection.Names(waitingFor)}");
-                await ctl.Terminal.Out.FlushAsync(stop).ConfigureAwait(false);
+                await ctl.Terminal.Out.FlushAsync(stop);
                 shown = waitingFor.Count;
             }
 
-            await Task.Delay(PollInterval, ctl.Clock, stop).ConfigureAwait(false);
+            await Task.Delay(PollInterval, ctl.Clock, stop);
             foreach (var member in waitingFor.ToArray())
             {
-                if (await HasEndedAsync(ctl, member, stop).ConfigureAwait(false))
+                if (await HasEndedAsync(ctl, member, stop))
                 {
                     ctl.Terminal.Line($"Reinitialize is completed on: {member.Name}");
                     waitingFor.Remove(member);
@@ -140,8 +140,7 @@ internal sealed class ReinitCommand : CtlCommand
 
     private static async Task<bool> HasEndedAsync(CtlContext ctl, Member member, CancellationToken stop)
     {
-        var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop)
-            .ConfigureAwait(false);
+        var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop);
         return answer is ApiAnswer.Answered(_, var body)
             && ValueParsers.Text(StoredJson.Object(body)["state"]) is { } state && state != "creating replica";
     }

@@ -29,19 +29,18 @@ internal sealed class ReloadCommand : CtlCommand
     {
         var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         var members = MemberSelection.Choose(ctl, cluster, name, MembersAsked.By(args));
         if (!args.Has(CommonOptions.Force))
         {
-            await MemberSelection.ConfirmAsync(ctl, "reload", members, stop).ConfigureAwait(false);
+            await MemberSelection.ConfirmAsync(ctl, "reload", members, stop);
         }
 
         var within = ClusterConfig.Of(cluster).LoopWaitSeconds;
         var report = new ActionReport(ctl);
         foreach (var member in members)
         {
-            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "reload", body: null, MemberApi.Promptly, stop)
-                .ConfigureAwait(false);
+            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "reload", body: null, MemberApi.Promptly, stop);
             report.Tell(member, "reload", answer, Meaning(member, answer, within));
         }
 

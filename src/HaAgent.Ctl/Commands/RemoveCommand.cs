@@ -29,22 +29,22 @@ internal sealed class RemoveCommand : CtlCommand
     {
         var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         ctl.Terminal.Out.Write(MemberTable.Render(cluster, name, OutputFormats.Parse(args.Text(CommonOptions.Format))));
 
         await DemandAsync(
-            ctl, "Please confirm the cluster name to remove", name, "Cluster names specified do not match", stop).ConfigureAwait(false);
+            ctl, "Please confirm the cluster name to remove", name, "Cluster names specified do not match", stop);
         await DemandAsync(
             ctl, $"You are about to remove all information in DCS for {name}, please type: \"{Awareness}\"", Awareness,
-            $"You did not exactly type \"{Awareness}\"", stop).ConfigureAwait(false);
+            $"You did not exactly type \"{Awareness}\"", stop);
         if (!cluster.LeaderName.IsNobody)
         {
             await DemandAsync(
                 ctl, "This cluster currently is healthy. Please specify the leader name to continue", cluster.LeaderName.Value,
-                "You did not specify the current leader of the cluster", stop).ConfigureAwait(false);
+                "You did not specify the current leader of the cluster", stop);
         }
 
-        if (await store.DeleteAsync(stop).ConfigureAwait(false) != WriteOutcome.Written)
+        if (await store.DeleteAsync(stop) != WriteOutcome.Written)
         {
             throw new CtlException($"The store did not confirm that {name} is removed: see the list command, then try again.");
         }
@@ -52,7 +52,7 @@ internal sealed class RemoveCommand : CtlCommand
 
     private static async Task DemandAsync(CtlContext ctl, string text, string expected, string otherwise, CancellationToken stop)
     {
-        if (await ctl.Prompts.AskAsync(text, whenEmpty: null, stop).ConfigureAwait(false) != expected)
+        if (await ctl.Prompts.AskAsync(text, whenEmpty: null, stop) != expected)
         {
             throw new CtlException(otherwise);
         }

@@ -52,14 +52,14 @@ internal sealed class RestartCommand : CtlCommand
         var force = args.Has(CommonOptions.Force);
         var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         var members = MemberSelection.Choose(ctl, cluster, name, MembersAsked.By(args));
 
         var when = args.Text(Scheduled);
         if (when is null && !force)
         {
             var example = ScheduleText.Example(ctl.Clock);
-            when = await ctl.Prompts.AskAsync($"When should the restart take place (e.g. {example}) ", "now", stop).ConfigureAwait(false);
+            when = await ctl.Prompts.AskAsync($"When should the restart take place (e.g. {example}) ", "now", stop);
         }
 
         var at = ScheduleText.Parse(when, ctl.Clock);
@@ -71,16 +71,16 @@ internal sealed class RestartCommand : CtlCommand
 
         if (!force)
         {
-            await ConfirmAsync(ctl, members, at, args.Has(Pending), stop).ConfigureAwait(false);
+            await ConfirmAsync(ctl, members, at, args.Has(Pending), stop);
         }
 
-        var request = await RequestAsync(ctl, args, at, stop).ConfigureAwait(false);
+        var request = await RequestAsync(ctl, args, at, stop);
         if (at is not null && ClusterConfig.Of(cluster).IsPaused)
         {
             throw new CtlException("Can't schedule restart in the paused state");
         }
 
-        await SendAsync(ctl, members, request, isScheduled: at is not null, force, stop).ConfigureAwait(false);
+        await SendAsync(ctl, members, request, isScheduled: at is not null, force, stop);
     }
 
     /// <summary>For a scheduled restart, the members check at that time whether a restart is pending.</summary>
@@ -103,7 +103,7 @@ internal sealed class RestartCommand : CtlCommand
     {
         if (at is not { } time)
         {
-            await MemberSelection.ConfirmAsync(ctl, "restart", members, stop).ConfigureAwait(false);
+            await MemberSelection.ConfirmAsync(ctl, "restart", members, stop);
             return;
         }
 
@@ -111,7 +111,7 @@ internal sealed class RestartCommand : CtlCommand
             ? "The nodes needing a restart will be identified at the scheduled time, and might be different from the ones showing "
                 + "pending restart right now. Is this fine?"
             : $"Are you sure you want to schedule restart of members {MemberSelection.Names(members)} at {IsoTime.TextWithBlank(time)}?";
-        if (!await ctl.Prompts.ConfirmAsync(question, stop).ConfigureAwait(false))
+        if (!await ctl.Prompts.ConfirmAsync(question, stop))
         {
             throw new CtlException("Aborted scheduled restart");
         }
@@ -124,7 +124,7 @@ internal sealed class RestartCommand : CtlCommand
         if (version is null && !args.Has(CommonOptions.Force))
         {
             version = await ctl.Prompts.AskAsync(
-                "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ", "", stop).ConfigureAwait(false);
+                "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ", "", stop);
         }
 
         var request = new JsonObject();
@@ -161,13 +161,12 @@ internal sealed class RestartCommand : CtlCommand
             // A member keeps only one schedule. With --force the new one replaces the old one.
             if (isScheduled && force && ScheduledRestart.IsOn(member))
             {
-                await ScheduledRestart.DeleteAsync(ctl, report, member, silent: true, stop).ConfigureAwait(false);
+                await ScheduledRestart.DeleteAsync(ctl, report, member, silent: true, stop);
             }
 
-            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "restart", request, MemberApi.Patiently, stop)
-                .ConfigureAwait(false);
+            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "restart", request, MemberApi.Patiently, stop);
             report.Tell(member, "restart", answer, Meaning(member, answer));
-            await ctl.Terminal.Out.FlushAsync(stop).ConfigureAwait(false); // the next one may take minutes
+            await ctl.Terminal.Out.FlushAsync(stop); // the next one may take minutes
         }
 
         report.End();

@@ -46,14 +46,14 @@ internal sealed class RoleChange : IAsyncDisposable
         var store = ctl.Open(name);
         try
         {
-            var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+            var cluster = await store.ReadAsync(stop);
             ctl.Terminal.Line("Current cluster topology");
             ctl.Terminal.Out.Write(MemberTable.Render(cluster, name));
             return new(ctl, action, name, store, cluster);
         }
         catch
         {
-            await store.DisposeAsync().ConfigureAwait(false);
+            await store.DisposeAsync();
             throw;
         }
     }
@@ -71,7 +71,7 @@ internal sealed class RoleChange : IAsyncDisposable
         if (given is null && !force)
         {
             var names = string.Join(", ", candidates.Select(name => $"'{name}'"));
-            given = await Ctl.Prompts.AskAsync($"Candidate [{names}]", "", stop).ConfigureAwait(false);
+            given = await Ctl.Prompts.AskAsync($"Candidate [{names}]", "", stop);
         }
 
         return string.IsNullOrEmpty(given) ? null : given;
@@ -112,7 +112,7 @@ internal sealed class RoleChange : IAsyncDisposable
             ? $"schedule {_action} of cluster {Name} at {IsoTime.Text(time)}"
             : $"{_action} cluster {Name}";
         var demoting = Cluster.LeaderName.IsNobody ? "" : $", demoting current leader {Cluster.LeaderName}";
-        if (!await Ctl.Prompts.ConfirmAsync($"Are you sure you want to {what}{demoting}?", stop).ConfigureAwait(false))
+        if (!await Ctl.Prompts.ConfirmAsync($"Are you sure you want to {what}{demoting}?", stop))
         {
             throw new CtlException(at is null ? $"Aborting {_action}" : $"Aborting scheduled {_action}");
         }
@@ -140,18 +140,18 @@ internal sealed class RoleChange : IAsyncDisposable
 
         var member = Cluster.LeaderMember ?? Cluster.Find(new(candidate ?? ""))
             ?? throw new CtlException("This cluster has no leader");
-        var answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, _action, body, Patience, stop).ConfigureAwait(false);
+        var answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, _action, body, Patience, stop);
         if (answer is ApiAnswer.Answered { Code: 501 } old
             && old.Body.Contains("Server does not support this operation", StringComparison.Ordinal))
         {
-            answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, "failover", body, Patience, stop).ConfigureAwait(false);
+            answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, "failover", body, Patience, stop);
         }
 
         switch (answer)
         {
             case ApiAnswer.Answered { Code: 200 or 202 } done:
                 Ctl.Terminal.Line($"{Ctl.Timestamp(5)} {done.Body}");
-                Print(await _store.ReadAsync(stop).ConfigureAwait(false));
+                Print(await _store.ReadAsync(stop));
                 break;
             case ApiAnswer.Answered refused:
                 var outcome = refused.Body.Contains("status unknown", StringComparison.Ordinal) ? "result unknown" : "failed";
@@ -163,7 +163,7 @@ internal sealed class RoleChange : IAsyncDisposable
                 throw new CtlException($"{Capitalized} result unknown, {member.Name} gave {silent.Why}: see the list command.");
             case ApiAnswer.Unreachable(var why):
                 Ctl.Log.Warning($"Member {member.Name} is not accessible: {why}");
-                await FallBackAsync(leader, candidate, at, stop).ConfigureAwait(false);
+                await FallBackAsync(leader, candidate, at, stop);
                 break;
         }
     }
@@ -188,7 +188,7 @@ internal sealed class RoleChange : IAsyncDisposable
         Ctl.Terminal.Line($"{Ctl.Timestamp(5)} Could not {_action} using Patroni api, falling back to DCS");
         var request = FailoverRecordWriter.Write(
             leader?.Name ?? NodeName.Nobody, new(candidate ?? ""), at, AllowSlotLoss);
-        if (await _store.WriteFailoverAsync(request, stop).ConfigureAwait(false) != WriteOutcome.Written)
+        if (await _store.WriteFailoverAsync(request, stop) != WriteOutcome.Written)
         {
             throw new CtlException($"The store did not confirm the {_action} request: see the list command, then try again.");
         }

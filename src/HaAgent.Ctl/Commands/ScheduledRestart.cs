@@ -15,8 +15,7 @@ internal static class ScheduledRestart
     /// <param name="silent">Says nothing about a success.</param>
     public static async Task DeleteAsync(CtlContext ctl, ActionReport report, Member member, bool silent, CancellationToken stop)
     {
-        var answer = await ctl.Api.SendAsync(HttpMethod.Delete, member, "restart", body: null, MemberApi.Promptly, stop)
-            .ConfigureAwait(false);
+        var answer = await ctl.Api.SendAsync(HttpMethod.Delete, member, "restart", body: null, MemberApi.Promptly, stop);
         report.Tell(member, Action, answer, silent);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ShowConfigCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
         await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         if (cluster.Config is { } config)
         {
             ctl.Terminal.Line(StoredConfig.Yaml(StoredConfig.Parse(config)));

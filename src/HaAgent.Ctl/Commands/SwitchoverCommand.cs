@@ -45,15 +45,15 @@ internal sealed class SwitchoverCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
         var force = args.Has(CommonOptions.Force);
-        await using var change = await RoleChange.BeginAsync(ctl, "switchover", args, stop).ConfigureAwait(false);
-        var leader = await LeaderAsync(args.Text(Leader), change, force, stop).ConfigureAwait(false);
-        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, stop).ConfigureAwait(false);
+        await using var change = await RoleChange.BeginAsync(ctl, "switchover", args, stop);
+        var leader = await LeaderAsync(args.Text(Leader), change, force, stop);
+        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, stop);
         if (candidate is not null)
         {
             change.CheckCandidate(candidate);
         }
 
-        var at = await ScheduleAsync(ctl, args.Text(Scheduled), force, stop).ConfigureAwait(false);
+        var at = await ScheduleAsync(ctl, args.Text(Scheduled), force, stop);
         if (at is not null && change.Config.IsPaused)
         {
             throw new CtlException("Can't schedule switchover in the paused state");
@@ -67,10 +67,10 @@ internal sealed class SwitchoverCommand : CtlCommand
 
         if (!force)
         {
-            await change.ConfirmAsync(at, stop).ConfigureAwait(false);
+            await change.ConfirmAsync(at, stop);
         }
 
-        await change.AskAsync(leader, candidate, at, stop).ConfigureAwait(false);
+        await change.AskAsync(leader, candidate, at, stop);
     }
 
     private static async Task<Member> LeaderAsync(string? given, RoleChange change, bool force, CancellationToken stop)
@@ -83,7 +83,7 @@ internal sealed class SwitchoverCommand : CtlCommand
         if (given is null && !force)
         {
             var role = change.Config.IsStandbyCluster ? "Standby Leader" : "Primary";
-            given = await change.Ctl.Prompts.AskAsync(role, leader.Name.Value, stop).ConfigureAwait(false);
+            given = await change.Ctl.Prompts.AskAsync(role, leader.Name.Value, stop);
         }
 
         return given is null || given == leader.Name.Value
@@ -97,8 +97,7 @@ internal sealed class SwitchoverCommand : CtlCommand
         if (given is null && !force)
         {
             var example = ScheduleText.Example(ctl.Clock);
-            given = await ctl.Prompts.AskAsync($"When should the switchover take place (e.g. {example} ) ", "now", stop)
-                .ConfigureAwait(false);
+            given = await ctl.Prompts.AskAsync($"When should the switchover take place (e.g. {example} ) ", "now", stop);
         }
 
         return ScheduleText.Parse(given, ctl.Clock);

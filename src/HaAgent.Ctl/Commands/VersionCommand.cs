@@ -39,13 +39,13 @@ internal sealed class VersionCommand : CtlCommand
 
         ctl.Terminal.Line("");
         await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop).ConfigureAwait(false);
+        var cluster = await store.ReadAsync(stop);
         var wanted = args.All(CommonOptions.Members);
         foreach (var member in cluster.Members)
         {
             if (member.ApiUrl is not null && (wanted.Length == 0 || wanted.Contains(member.Name.Value)))
             {
-                var version = await OfMemberAsync(ctl, member, stop).ConfigureAwait(false);
+                var version = await OfMemberAsync(ctl, member, stop);
                 ctl.Terminal.Line($"{member.Name}: {PrintableText.Escape(version)}");
             }
         }
@@ -53,8 +53,7 @@ internal sealed class VersionCommand : CtlCommand
 
     private static async Task<string> OfMemberAsync(CtlContext ctl, Member member, CancellationToken stop)
     {
-        var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop)
-            .ConfigureAwait(false);
+        var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop);
         return answer switch
         {
             ApiAnswer.Answered(_, var body) => FromStatus(body) ?? $"failed to get version: not a status document: {body}",

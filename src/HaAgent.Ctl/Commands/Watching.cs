@@ -34,18 +34,18 @@ internal static class Watching
         var stores = names.Select(ctl.Open).ToArray();
         try
         {
-            await PrintAsync(ctl, names, stores, timestamps, render, clear: interval is not null, stop).ConfigureAwait(false);
+            await PrintAsync(ctl, names, stores, timestamps, render, clear: interval is not null, stop);
             while (interval is { } pause)
             {
-                await Task.Delay(pause, ctl.Clock, stop).ConfigureAwait(false);
-                await PrintAsync(ctl, names, stores, timestamps, render, clear: true, stop).ConfigureAwait(false);
+                await Task.Delay(pause, ctl.Clock, stop);
+                await PrintAsync(ctl, names, stores, timestamps, render, clear: true, stop);
             }
         }
         finally
         {
             foreach (var store in stores)
             {
-                await store.DisposeAsync().ConfigureAwait(false);
+                await store.DisposeAsync();
             }
         }
     }
@@ -62,7 +62,7 @@ internal static class Watching
         var clusters = new List<string>();
         foreach (var (name, store) in names.Zip(stores))
         {
-            clusters.Add(render(await store.ReadAsync(stop).ConfigureAwait(false), name));
+            clusters.Add(render(await store.ReadAsync(stop), name));
         }
 
         // Everything is read before the screen is cleared, so that it does not stay empty meanwhile.
@@ -77,6 +77,6 @@ internal static class Watching
         }
 
         clusters.ForEach(ctl.Terminal.Out.Write);
-        await ctl.Terminal.Out.FlushAsync(stop).ConfigureAwait(false);
+        await ctl.Terminal.Out.FlushAsync(stop);
     }
 }

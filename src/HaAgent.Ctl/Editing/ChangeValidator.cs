@@ -31,7 +31,7 @@ internal static class ChangeValidator
 
         if (SettingsForMembers(changes) is { Count: > 0 } settings)
         {
-            await AskMembersAsync(ctl, cluster, settings, stop).ConfigureAwait(false);
+            await AskMembersAsync(ctl, cluster, settings, stop);
         }
     }
 
@@ -62,8 +62,7 @@ internal static class ChangeValidator
         var failures = new List<string>();
         foreach (var member in MemberSelection.LeaderFirst(cluster).Where(RunsHaAgent))
         {
-            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "check-config", body, MemberTimeout, stop)
-                .ConfigureAwait(false);
+            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "check-config", body, MemberTimeout, stop);
             switch (answer)
             {
                 case ApiAnswer.Answered { Code: 200 }:

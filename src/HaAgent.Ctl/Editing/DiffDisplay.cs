@@ -9,7 +9,7 @@ internal static class DiffDisplay
     {
         if (!ctl.Terminal.OutputIsTerminal)
         {
-            await ctl.Terminal.Out.WriteAsync(diff.AsMemory(), stop).ConfigureAwait(false);
+            await ctl.Terminal.Out.WriteAsync(diff.AsMemory(), stop);
             return;
         }
 
@@ -18,9 +18,9 @@ internal static class DiffDisplay
             ?? ProgramFinder.Find("more", ctl.Variable)
             ?? throw new CtlException("No pager could be found. Either set PAGER environment variable with your pager or install "
                 + "either \"less\" or \"more\" in the host.");
-        await ctl.Terminal.Out.FlushAsync(stop).ConfigureAwait(false);
+        await ctl.Terminal.Out.FlushAsync(stop);
         using var loan = ctl.Interrupts.Lend();
-        await PageAsync(pager, Colour.IsWanted(ctl.Terminal, ctl.Variable) ? Coloured(diff) : diff, stop).ConfigureAwait(false);
+        await PageAsync(pager, Colour.IsWanted(ctl.Terminal, ctl.Variable) ? Coloured(diff) : diff, stop);
     }
 
     internal static string Coloured(string diff) => string.Concat(diff.TrimEnd('\n').Split('\n').Select(line => line switch
@@ -40,7 +40,7 @@ internal static class DiffDisplay
             ?? throw new CtlException($"Cannot start the pager {pager}, set PAGER to the path of a program.");
         try
         {
-            await process.StandardInput.WriteAsync(text.AsMemory(), stop).ConfigureAwait(false);
+            await process.StandardInput.WriteAsync(text.AsMemory(), stop);
             process.StandardInput.Close();
         }
         catch (IOException)
@@ -48,6 +48,6 @@ internal static class DiffDisplay
             // The operator has left the pager before its end.
         }
 
-        await process.WaitForExitAsync(stop).ConfigureAwait(false);
+        await process.WaitForExitAsync(stop);
     }
 }

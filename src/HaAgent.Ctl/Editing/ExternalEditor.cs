@@ -18,13 +18,13 @@ internal static class ExternalEditor
         var file = Path.Combine(Path.GetTempPath(), $"{cluster.Replace('/', '_')}-config-{unique}.yaml");
         try
         {
-            await WriteAsync(file, text, stop).ConfigureAwait(false);
+            await WriteAsync(file, text, stop);
             using (ctl.Interrupts.Lend())
             {
-                await RunAsync(editor, file, stop).ConfigureAwait(false);
+                await RunAsync(editor, file, stop);
             }
 
-            return await File.ReadAllTextAsync(file, stop).ConfigureAwait(false);
+            return await File.ReadAllTextAsync(file, stop);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -55,13 +55,13 @@ internal static class ExternalEditor
         }
 
         await using var writer = new StreamWriter(file, options);
-        await writer.WriteAsync(text.AsMemory(), stop).ConfigureAwait(false);
+        await writer.WriteAsync(text.AsMemory(), stop);
     }
 
     private static async Task RunAsync(string editor, string file, CancellationToken stop)
     {
         using var process = Start(editor, file);
-        await process.WaitForExitAsync(stop).ConfigureAwait(false);
+        await process.WaitForExitAsync(stop);
         if (process.ExitCode != 0)
         {
             throw new CtlException(

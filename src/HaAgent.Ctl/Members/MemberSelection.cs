@@ -52,7 +52,7 @@ internal static class MemberSelection
     /// <exception cref="CtlException">The operator said no.</exception>
     public static async Task ConfirmAsync(CtlContext ctl, string action, IEnumerable<Member> members, CancellationToken stop)
     {
-        if (!await ctl.Prompts.ConfirmAsync($"Are you sure you want to {action} members {Names(members)}?", stop).ConfigureAwait(false))
+        if (!await ctl.Prompts.ConfirmAsync($"Are you sure you want to {action} members {Names(members)}?", stop))
         {
             throw new CtlException($"Aborted {action}");
         }

@@ -9,7 +9,7 @@ internal sealed class Prompter(Terminal terminal)
     {
         while (true)
         {
-            var answer = await AnswerAsync(whenEmpty is null ? $"{text}: " : $"{text} [{whenEmpty}]: ", stop).ConfigureAwait(false);
+            var answer = await AnswerAsync(whenEmpty is null ? $"{text}: " : $"{text} [{whenEmpty}]: ", stop);
             if (answer.Length > 0)
             {
                 return answer;
@@ -27,8 +27,8 @@ internal sealed class Prompter(Terminal terminal)
     {
         while (true)
         {
-            await QuestionAsync($"{text}: ", stop).ConfigureAwait(false);
-            var answer = await terminal.ReadSecretAsync(stop).ConfigureAwait(false) ?? throw new AbortedException();
+            await QuestionAsync($"{text}: ", stop);
+            var answer = await terminal.ReadSecretAsync(stop) ?? throw new AbortedException();
             terminal.Line(""); // the operator's own line break was not shown
             if (answer.Length > 0)
             {
@@ -42,7 +42,7 @@ internal sealed class Prompter(Terminal terminal)
     {
         while (true)
         {
-            var answer = await AnswerAsync($"{text} [y/N]: ", stop).ConfigureAwait(false);
+            var answer = await AnswerAsync($"{text} [y/N]: ", stop);
             switch (answer.Trim().ToLowerInvariant())
             {
                 case "y" or "yes":
@@ -58,13 +58,13 @@ internal sealed class Prompter(Terminal terminal)
 
     private async Task<string> AnswerAsync(string question, CancellationToken stop)
     {
-        await QuestionAsync(question, stop).ConfigureAwait(false);
-        return await terminal.ReadLineAsync(stop).ConfigureAwait(false) ?? throw new AbortedException();
+        await QuestionAsync(question, stop);
+        return await terminal.ReadLineAsync(stop) ?? throw new AbortedException();
     }
 
     private async Task QuestionAsync(string question, CancellationToken stop)
     {
-        await terminal.Out.WriteAsync(question).ConfigureAwait(false);
-        await terminal.Out.FlushAsync(stop).ConfigureAwait(false);
+        await terminal.Out.WriteAsync(question);
+        await terminal.Out.FlushAsync(stop);
     }
 }

@@ -65,7 +65,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
         {
-            return await _untilConnected.ExecuteAsync(ask => AskAsync(method, url, body, ask), either.Token).ConfigureAwait(false);
+            return await _untilConnected.ExecuteAsync(ask => AskAsync(method, url, body, ask), either.Token);
         }
         catch (Exception failure) when (failure is SocketException or HttpRequestException)
         {
@@ -87,10 +87,10 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     private async ValueTask<ApiAnswer> AskAsync(HttpMethod method, Uri url, JsonObject? body, CancellationToken stop)
     {
         using var request = Request(method, url, body);
-        using var response = await _http.SendAsync(request, stop).ConfigureAwait(false);
+        using var response = await _http.SendAsync(request, stop);
 
         // As bytes, because the client throws for an unknown charset. Commands print the text.
-        var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(stop).ConfigureAwait(false));
+        var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(stop));
         var printable = PrintableText.Escape(text.Replace("\r\n", "\n", StringComparison.Ordinal), keep: "\n\t");
         return new ApiAnswer.Answered((int)response.StatusCode, printable);
     }

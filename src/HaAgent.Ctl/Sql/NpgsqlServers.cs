@@ -17,12 +17,11 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
 
     public async Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken stop)
     {
-        var source = Build(target);
-        await using var disposed = source.ConfigureAwait(false);
+        await using var source = Build(target);
         NpgsqlConnection connection;
         try
         {
-            connection = await source.OpenConnectionAsync(stop).ConfigureAwait(false);
+            connection = await source.OpenConnectionAsync(stop);
         }
         catch (Exception failure) when (IsExpected(failure))
         {
@@ -30,16 +29,16 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
             return Failed($"connection to server at \"{target.Host}\", port {target.Port} failed: {Sentence(failure)}\n");
         }
 
-        await using (connection.ConfigureAwait(false))
+        await using (connection)
         {
             try
             {
-                if (target.InRecovery is { } wanted && await IsInRecoveryAsync(connection, stop).ConfigureAwait(false) != wanted)
+                if (target.InRecovery is { } wanted && await IsInRecoveryAsync(connection, stop) != wanted)
                 {
                     return new SqlAnswer.OtherRole();
                 }
 
-                return await ReadAsync(connection, sql, stop).ConfigureAwait(false);
+                return await ReadAsync(connection, sql, stop);
             }
             catch (PostgresException refused)
             {
@@ -63,19 +62,16 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
 
     private static async Task<bool> IsInRecoveryAsync(NpgsqlConnection connection, CancellationToken stop)
     {
-        var command = new NpgsqlCommand("SELECT pg_catalog.pg_is_in_recovery()", connection);
-        await using var disposed = command.ConfigureAwait(false);
-        return await command.ExecuteScalarAsync(stop).ConfigureAwait(false) is true;
+        await using var command = new NpgsqlCommand("SELECT pg_catalog.pg_is_in_recovery()", connection);
+        return await command.ExecuteScalarAsync(stop) is true;
     }
 
     /// <summary>The last result, when the text is of several statements.</summary>
     private static async Task<SqlAnswer> ReadAsync(NpgsqlConnection connection, string sql, CancellationToken stop)
     {
         // Every value as the text that the server writes for it, whatever its type is.
-        var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
-        await using var disposedFirst = command.ConfigureAwait(false);
-        var reader = await command.ExecuteReaderAsync(stop).ConfigureAwait(false);
-        await using var disposed = reader.ConfigureAwait(false);
+        await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
+        await using var reader = await command.ExecuteReaderAsync(stop);
         string[] columns;
         List<JsonNode?[]> rows;
         do
@@ -83,12 +79,12 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
             columns = [.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetName)];
             var types = Enumerable.Range(0, reader.FieldCount).Select(reader.GetDataTypeOID).ToArray();
             rows = [];
-            while (await reader.ReadAsync(stop).ConfigureAwait(false))
+            while (await reader.ReadAsync(stop))
             {
                 rows.Add([.. types.Select((type, at) => reader.IsDBNull(at) ? null : SqlValue.Parse(type, reader.GetString(at)))]);
             }
         }
-        while (await reader.NextResultAsync(stop).ConfigureAwait(false));
+        while (await reader.NextResultAsync(stop));
 
         return new SqlAnswer.Rows(columns, rows);
     }

@@ -60,7 +60,7 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
         await Eventually.HoldsAsync(
             "the reader of the log stands still",
             Soon,
-            () => LinuxProcesses.OfSession(reader.Pid).All(p => p.State == 'T')).ConfigureAwait(false);
+            () => LinuxProcesses.OfSession(reader.Pid).All(p => p.State == 'T'));
         _log = Fifo.OpenForWriting(LogPipe);
         _log.Fill();
     }
@@ -70,7 +70,7 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
     {
         QueueInPool(items.ToString(CultureInfo.InvariantCulture));
         await Eventually.HoldsAsync(
-            $"{items} work items hold a thread of the pool", Soon, () => ItemsInPool == items).ConfigureAwait(false);
+            $"{items} work items hold a thread of the pool", Soon, () => ItemsInPool == items);
     }
 
     /// <summary>Every thread of the agent's pool is held, and it gets no more of them, until <see cref="Release"/>.</summary>
@@ -79,7 +79,7 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
     {
         QueueInPool("all");
         await Eventually.HoldsAsync(
-            "every thread of the pool is held", Soon, () => ItemsInPool == threads).ConfigureAwait(false);
+            "every thread of the pool is held", Soon, () => ItemsInPool == threads);
     }
 
     /// <summary>Everything goes on as before.</summary>
@@ -96,7 +96,7 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
         Release();
         if (_reader is not null)
         {
-            await _reader.DisposeAsync().ConfigureAwait(false);
+            await _reader.DisposeAsync();
         }
     }
 

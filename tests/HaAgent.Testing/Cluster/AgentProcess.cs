@@ -113,7 +113,7 @@ public sealed class AgentProcess : IAsyncDisposable
         // The agent is suspended first, because it would replace the guard.
         Agent.Send(Signal.Stop);
         LinuxProcesses.KillAll(() => [.. LinuxProcesses.WorkingBelow(Folder).Where(IsGuard)]);
-        await Agent.KillAsync().ConfigureAwait(false);
+        await Agent.KillAsync();
 
         bool IsGuard(LinuxProcess process) =>
             process.Title.Contains($" guard {Configuration.RunFolder}/", StringComparison.Ordinal);
@@ -126,7 +126,7 @@ public sealed class AgentProcess : IAsyncDisposable
     public async Task LoseHostAsync()
     {
         // The agent first: it must not see its server die and say so. Then its guard and PostgreSQL.
-        await Agent.KillAsync().ConfigureAwait(false);
+        await Agent.KillAsync();
         LinuxProcesses.KillAll(() => LinuxProcesses.WorkingBelow(Folder));
     }
 
@@ -135,17 +135,17 @@ public sealed class AgentProcess : IAsyncDisposable
         Path.Combine(Configuration.BinFolder, "pg_ctl"),
         [verb, "--pgdata", DataDirectory, "--wait", .. options],
         TimeSpan.FromSeconds(60),
-        unprivileged: true).ConfigureAwait(false)).OrThrow();
+        unprivileged: true)).OrThrow();
 
     /// <summary>What the agent has published, as a load balancer would get it; never measured for the answer.</summary>
-    public async Task<JsonObject> PublishedAsync() => (await Rest.GetAsync("/health").ConfigureAwait(false)) switch
+    public async Task<JsonObject> PublishedAsync() => (await Rest.GetAsync("/health")) switch
     {
         { Code: 0, Body: var why } => throw new IOException($"{Name} does not answer: {why}"),
         var answer => answer.Json.AsObject(),
     };
 
     /// <summary>The operator's sentence of the agent's last decision; null when it does not answer.</summary>
-    public async Task<string?> ReasonAsync() => (string?)(await Rest.StatusAsync().ConfigureAwait(false))?["haagent"]?["reason"];
+    public async Task<string?> ReasonAsync() => (string?)(await Rest.StatusAsync())?["haagent"]?["reason"];
 
     public IReadOnlyList<LinuxProcess> PostgresProcesses() => LinuxProcesses.WorkingBelow(DataDirectory);
 
@@ -175,12 +175,12 @@ public sealed class AgentProcess : IAsyncDisposable
         var connection = new NpgsqlConnection(ConnectionString);
         try
         {
-            await connection.OpenAsync().ConfigureAwait(false);
+            await connection.OpenAsync();
             return connection;
         }
         catch
         {
-            await connection.DisposeAsync().ConfigureAwait(false);
+            await connection.DisposeAsync();
             throw;
         }
     }
@@ -188,11 +188,11 @@ public sealed class AgentProcess : IAsyncDisposable
     /// <summary>Runs one statement and returns the first column of its first row, as PostgreSQL prints it; null when there is none.</summary>
     public async Task<string?> QueryAsync(string sql)
     {
-        await using var connection = await ConnectAsync().ConfigureAwait(false);
+        await using var connection = await ConnectAsync();
 #pragma warning disable CA2100 // the tests' own SQL
         await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
 #pragma warning restore CA2100
-        return await command.ExecuteScalarAsync().ConfigureAwait(false) as string;
+        return await command.ExecuteScalarAsync() as string;
     }
 
     /// <summary>Whether a client could write here now. A server that cannot be reached is not writable.</summary>
@@ -200,8 +200,7 @@ public sealed class AgentProcess : IAsyncDisposable
     {
         try
         {
-            return await QueryAsync("SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'")
-                .ConfigureAwait(false) == "t";
+            return await QueryAsync("SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'") == "t";
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
         {
@@ -222,12 +221,12 @@ public sealed class AgentProcess : IAsyncDisposable
     {
         foreach (var run in _runs)
         {
-            await run.DisposeAsync().ConfigureAwait(false);
+            await run.DisposeAsync();
         }
 
         if (_hold is not null)
         {
-            await _hold.DisposeAsync().ConfigureAwait(false);
+            await _hold.DisposeAsync();
         }
 
         LinuxProcesses.KillAll(() => LinuxProcesses.WorkingBelow(Folder));

@@ -25,9 +25,8 @@ public sealed class DiskSnapshot : IDisposable
         var snapshot = new DiskSnapshot(node);
         try
         {
-            await Eventually.HoldsAsync($"{node.Name} is suspended", Timeout, () => Suspend(node))
-                .ConfigureAwait(false);
-            await CopyAsync(DiskEntries(node), snapshot._folder.Path).ConfigureAwait(false);
+            await Eventually.HoldsAsync($"{node.Name} is suspended", Timeout, () => Suspend(node));
+            await CopyAsync(DiskEntries(node), snapshot._folder.Path);
             return snapshot;
         }
         catch
@@ -48,15 +47,15 @@ public sealed class DiskSnapshot : IDisposable
     public async Task RevertDiskAsync()
     {
         var runFiles = Directory.GetFileSystemEntries(_node.Configuration.RunFolder);
-        await RemoveAsync([.. DiskEntries(_node), .. runFiles]).ConfigureAwait(false);
-        await CopyAsync(Directory.GetFileSystemEntries(_folder.Path), _node.Folder).ConfigureAwait(false);
+        await RemoveAsync([.. DiskEntries(_node), .. runFiles]);
+        await CopyAsync(Directory.GetFileSystemEntries(_folder.Path), _node.Folder);
     }
 
     /// <summary>Reverts only the data directory. The node must be down.</summary>
     public async Task RevertDataDirectoryAsync()
     {
-        await RemoveAsync([_node.DataDirectory]).ConfigureAwait(false);
-        await CopyAsync([DataDirectory], _node.Folder).ConfigureAwait(false);
+        await RemoveAsync([_node.DataDirectory]);
+        await CopyAsync([DataDirectory], _node.Folder);
     }
 
     public void Dispose() => _folder.Dispose();
@@ -73,8 +72,8 @@ public sealed class DiskSnapshot : IDisposable
         .Except([node.ConfigurationFile, node.LogFile, node.Configuration.RunFolder]);
 
     private static async Task CopyAsync(IEnumerable<string> paths, string target) =>
-        (await Command.RunAsync("cp", ["-a", .. paths, target], Timeout).ConfigureAwait(false)).OrThrow();
+        (await Command.RunAsync("cp", ["-a", .. paths, target], Timeout)).OrThrow();
 
     private static async Task RemoveAsync(IEnumerable<string> paths) =>
-        (await Command.RunAsync("rm", ["-r", .. paths], Timeout).ConfigureAwait(false)).OrThrow();
+        (await Command.RunAsync("rm", ["-r", .. paths], Timeout)).OrThrow();
 }

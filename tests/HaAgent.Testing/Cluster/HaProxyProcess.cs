@@ -40,7 +40,7 @@ public sealed class HaProxyProcess : IAsyncDisposable
     public async Task<IReadOnlyList<string>> UpServersAsync(bool write)
     {
         // CSV: proxy name, server name, ..., status in column 17 (HAProxy management guide, 9.1). "UP 1/2" has failed a check and gets clients still.
-        var csv = await _http.GetStringAsync(new Uri($"{StatsUrl};csv")).ConfigureAwait(false);
+        var csv = await _http.GetStringAsync(new Uri($"{StatsUrl};csv"));
         return [.. csv.Split('\n')
             .Select(line => line.Split(','))
             .Where(f => f.Length > 17 && f[0] == (write ? "write" : "read") && f[1] is not ("FRONTEND" or "BACKEND") && f[17].StartsWith("UP", StringComparison.Ordinal))
@@ -49,7 +49,7 @@ public sealed class HaProxyProcess : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _process.DisposeAsync().ConfigureAwait(false);
+        await _process.DisposeAsync();
         Ports.Release(WritePort);
         Ports.Release(ReadPort);
         Ports.Release(StatsPort);

@@ -40,19 +40,19 @@ public sealed class RestClient : IDisposable
     public async Task<int> CheckAsync(string path)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(2));
-        return (await SendAsync(HttpMethod.Options, path, null, deadline.Token).ConfigureAwait(false)).Code;
+        return (await SendAsync(HttpMethod.Options, path, null, deadline.Token)).Code;
     }
 
     public async Task<RestAnswer> GetAsync(string path)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(12));
-        return await SendAsync(HttpMethod.Get, path, null, deadline.Token).ConfigureAwait(false);
+        return await SendAsync(HttpMethod.Get, path, null, deadline.Token);
     }
 
     /// <summary>The node's status document; null when nobody answers.</summary>
     public async Task<JsonObject?> StatusAsync()
     {
-        var answer = await GetAsync("/patroni").ConfigureAwait(false);
+        var answer = await GetAsync("/patroni");
         return answer.Code == 0 ? null : answer.Json.AsObject();
     }
 
@@ -80,8 +80,8 @@ public sealed class RestClient : IDisposable
 
         try
         {
-            using var response = await _http.SendAsync(request, stop).ConfigureAwait(false);
-            return new RestAnswer((int)response.StatusCode, await response.Content.ReadAsStringAsync(stop).ConfigureAwait(false));
+            using var response = await _http.SendAsync(request, stop);
+            return new RestAnswer((int)response.StatusCode, await response.Content.ReadAsStringAsync(stop));
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException)
         {

@@ -52,17 +52,17 @@ public sealed class TestCluster : IAsyncDisposable
                     Folder = cluster.Folder,
                     FirstPort = options.Prefer.Etcd,
                     Address = options.Network?.StoreAddress ?? "127.0.0.1",
-                }).ConfigureAwait(false);
+                });
             foreach (var name in options.Names.Take(options.Nodes))
             {
-                cluster._nodes.Add(await cluster.CreateNodeAsync(name).ConfigureAwait(false));
+                cluster._nodes.Add(await cluster.CreateNodeAsync(name));
             }
 
             return cluster;
         }
         catch
         {
-            await cluster.DisposeAsync().ConfigureAwait(false);
+            await cluster.DisposeAsync();
             throw;
         }
     }
@@ -71,21 +71,21 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled; nothing runs any more.</exception>
     public static async Task<TestCluster> StartAsync(ClusterOptions options, CancellationToken stop = default)
     {
-        var cluster = await PrepareAsync(options).ConfigureAwait(false);
+        var cluster = await PrepareAsync(options);
         try
         {
-            await cluster.StartAgentsAsync(stop).ConfigureAwait(false);
+            await cluster.StartAgentsAsync(stop);
             return cluster;
         }
         catch (TimeoutException e)
         {
             var report = cluster.Report();
-            await cluster.DisposeAsync().ConfigureAwait(false);
+            await cluster.DisposeAsync();
             throw new TimeoutException($"{e.Message}\n{report}", e);
         }
         catch
         {
-            await cluster.DisposeAsync().ConfigureAwait(false);
+            await cluster.DisposeAsync();
             throw;
         }
     }
@@ -95,14 +95,14 @@ public sealed class TestCluster : IAsyncDisposable
     {
         if (AgentBinaries.AreNative)
         {
-            await BootstrapAsync(stop).ConfigureAwait(false);
+            await BootstrapAsync(stop);
             return;
         }
 
-        await ManagedStarts.WaitAsync(stop).ConfigureAwait(false);
+        await ManagedStarts.WaitAsync(stop);
         try
         {
-            await BootstrapAsync(stop).ConfigureAwait(false);
+            await BootstrapAsync(stop);
         }
         finally
         {
@@ -122,16 +122,16 @@ public sealed class TestCluster : IAsyncDisposable
             HaProxy = HaProxyProcess.Start(Path.Combine(Folder, "haproxy"), _nodes, _options.Prefer.HaProxy ?? new HaProxyPorts());
         }
 
-        var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(60), stop: stop).ConfigureAwait(false);
-        await WaitForReplicasAsync(_nodes.Count - 1, TimeSpan.FromSeconds(60), stop).ConfigureAwait(false);
-        await leader.QueryAsync($"CREATE TABLE {WriterClient.Table} (id bigint PRIMARY KEY)").ConfigureAwait(false);
+        var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(60), stop: stop);
+        await WaitForReplicasAsync(_nodes.Count - 1, TimeSpan.FromSeconds(60), stop);
+        await leader.QueryAsync($"CREATE TABLE {WriterClient.Table} (id bigint PRIMARY KEY)");
         if (_options.Witness)
         {
-            await leader.QueryAsync(WriterWitness.CreateTable).ConfigureAwait(false);
+            await leader.QueryAsync(WriterWitness.CreateTable);
             Witness = WriterWitness.Start(_nodes);
         }
 
-        await WaitUntilCaughtUpAsync(leader, _nodes.Where(n => n != leader), TimeSpan.FromSeconds(20)).ConfigureAwait(false);
+        await WaitUntilCaughtUpAsync(leader, _nodes.Where(n => n != leader), TimeSpan.FromSeconds(20));
     }
 
     /// <summary>The node that says it leads <em>and</em> accepts writes; null while there is none.</summary>
@@ -139,7 +139,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         foreach (var node in _nodes.Where(n => n.IsRunning))
         {
-            if (await node.Rest.CheckAsync("/primary").ConfigureAwait(false) == 200 && await node.IsWritableAsync().ConfigureAwait(false))
+            if (await node.Rest.CheckAsync("/primary") == 200 && await node.IsWritableAsync())
             {
                 return node;
             }
@@ -154,35 +154,34 @@ public sealed class TestCluster : IAsyncDisposable
         TimeSpan within, AgentProcess? otherThan = null, CancellationToken stop = default) => Eventually.YieldsAsync(
         otherThan is null ? "some node leads and accepts writes" : $"a node other than {otherThan.Name} leads and accepts writes",
         within,
-        async () => await LeaderAsync().ConfigureAwait(false) is { } leader && leader != otherThan ? leader : null,
+        async () => await LeaderAsync() is { } leader && leader != otherThan ? leader : null,
         stop);
 
     public Task WaitForLeaderAsync(AgentProcess expected, TimeSpan within) => Eventually.HoldsAsync(
-        $"{expected.Name} leads and accepts writes", within, async () => await LeaderAsync().ConfigureAwait(false) == expected);
+        $"{expected.Name} leads and accepts writes", within, async () => await LeaderAsync() == expected);
 
     /// <summary>Waits until so many replicas stream from the leader, and say so in their REST answers.</summary>
     public Task WaitForReplicasAsync(int count, TimeSpan within, CancellationToken stop = default) => Eventually.HoldsAsync(
         $"{count} replicas stream from the leader",
         within,
-        async () => (await StreamingAsync().ConfigureAwait(false)).Count >= count,
+        async () => (await StreamingAsync()).Count >= count,
         stop);
 
     public Task WaitUntilStreamingAsync(AgentProcess node, TimeSpan within) => Eventually.HoldsAsync(
         $"{node.Name} streams from the leader",
         within,
-        async () => (await StreamingAsync().ConfigureAwait(false)).Contains(node.Name));
+        async () => (await StreamingAsync()).Contains(node.Name));
 
     /// <summary>Waits until these nodes have replayed what the leader has written until now.</summary>
     public static async Task WaitUntilCaughtUpAsync(AgentProcess leader, IEnumerable<AgentProcess> replicas, TimeSpan within)
     {
-        var position = await leader.QueryAsync("SELECT pg_current_wal_flush_lsn()").ConfigureAwait(false);
+        var position = await leader.QueryAsync("SELECT pg_current_wal_flush_lsn()");
         foreach (var replica in replicas)
         {
             await Eventually.HoldsAsync(
                 $"{replica.Name} has replayed {position}",
                 within,
-                async () => await replica.QueryAsync($"SELECT pg_last_wal_replay_lsn() >= '{position}'").ConfigureAwait(false) == "t")
-                .ConfigureAwait(false);
+                async () => await replica.QueryAsync($"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t");
         }
     }
 
@@ -190,16 +189,16 @@ public sealed class TestCluster : IAsyncDisposable
     public async Task<IReadOnlySet<string>> StreamingAsync()
     {
         var streaming = new HashSet<string>();
-        if (await LeaderAsync().ConfigureAwait(false) is not { } leader)
+        if (await LeaderAsync() is not { } leader)
         {
             return streaming;
         }
 
         var names = await leader.QueryAsync(
-            "SELECT string_agg(application_name, ',') FROM pg_stat_replication WHERE state = 'streaming'").ConfigureAwait(false);
+            "SELECT string_agg(application_name, ',') FROM pg_stat_replication WHERE state = 'streaming'");
         foreach (var node in _nodes.Where(n => (names ?? "").Split(',').Contains(n.Name)))
         {
-            if (await node.Rest.CheckAsync("/replica").ConfigureAwait(false) == 200)
+            if (await node.Rest.CheckAsync("/replica") == 200)
             {
                 streaming.Add(node.Name);
             }
@@ -213,11 +212,11 @@ public sealed class TestCluster : IAsyncDisposable
     public async Task RequireOneReplicaAsync()
     {
         const string Wanted = "ANY 1 (*)";
-        var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(30)).ConfigureAwait(false);
+        var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(30));
         var answer = await leader.Rest.PatchConfigAsync(new JsonObject
         {
             ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["synchronous_standby_names"] = Wanted } },
-        }).ConfigureAwait(false);
+        });
         if (answer.Code != 200)
         {
             throw new InvalidOperationException($"PATCH /config answered {answer.Code}: {answer.Body}");
@@ -228,8 +227,7 @@ public sealed class TestCluster : IAsyncDisposable
             await Eventually.HoldsAsync(
                 $"{node.Name} has synchronous_standby_names = {Wanted}",
                 TimeSpan.FromSeconds(30),
-                async () => await node.QueryAsync("SHOW synchronous_standby_names").ConfigureAwait(false) == Wanted)
-                .ConfigureAwait(false);
+                async () => await node.QueryAsync("SHOW synchronous_standby_names") == Wanted);
         }
     }
 
@@ -239,8 +237,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>All nodes on which a client could write at this moment. More than one is a disaster.</summary>
     public async Task<IReadOnlyList<string>> WritableAsync()
     {
-        var answers = await Task.WhenAll(_nodes.Select(async n => (n.Name, Writable: await n.IsWritableAsync().ConfigureAwait(false))))
-            .ConfigureAwait(false);
+        var answers = await Task.WhenAll(_nodes.Select(async n => (n.Name, Writable: await n.IsWritableAsync())));
         return [.. answers.Where(a => a.Writable).Select(a => a.Name)];
     }
 
@@ -270,7 +267,7 @@ public sealed class TestCluster : IAsyncDisposable
             within,
             async () =>
             {
-                looks.Add((long?)(await node.Rest.StatusAsync().ConfigureAwait(false))?["dcs_last_seen"] ?? looks.FirstOrDefault());
+                looks.Add((long?)(await node.Rest.StatusAsync())?["dcs_last_seen"] ?? looks.FirstOrDefault());
                 return looks.Count > count; // the first one was before
             });
     }
@@ -281,23 +278,23 @@ public sealed class TestCluster : IAsyncDisposable
     /// </summary>
     public async Task LoseHostAndLeaseAsync(AgentProcess node)
     {
-        await node.LoseHostAsync().ConfigureAwait(false);
+        await node.LoseHostAsync();
 
         // The leader key, if the node holds it, is attached to the same lease as its member key.
-        var member = await ReadStoreAsync($"members/{node.Name}").ConfigureAwait(false)
+        var member = await ReadStoreAsync($"members/{node.Name}")
             ?? throw new InvalidOperationException($"{node.Name} has no member key.");
-        await Store.EndLeaseAsync(member).ConfigureAwait(false);
+        await Store.EndLeaseAsync(member);
     }
 
     /// <summary>The leader key, which somebody must hold.</summary>
     public async Task<StoredValue> LeaderKeyAsync() =>
-        await ReadStoreAsync("leader").ConfigureAwait(false) ?? throw new InvalidOperationException("Nobody leads.");
+        await ReadStoreAsync("leader") ?? throw new InvalidOperationException("Nobody leads.");
 
     /// <summary>Stops the witness and tells what it saw of a second writer; empty when it watched and all was well.</summary>
     public async Task<IReadOnlyList<string>> SecondWriterAsync()
     {
         var witness = Witness ?? throw new InvalidOperationException("This cluster was started without a witness.");
-        await witness.StopAsync().ConfigureAwait(false);
+        await witness.StopAsync();
         return witness.Writes.Count > 0 ? witness.Violations() : ["The witness never wrote anywhere: it proves nothing."];
     }
 
@@ -309,25 +306,25 @@ public sealed class TestCluster : IAsyncDisposable
     {
         if (Witness is not null)
         {
-            await Witness.DisposeAsync().ConfigureAwait(false);
+            await Witness.DisposeAsync();
         }
 
         if (HaProxy is not null)
         {
-            await HaProxy.DisposeAsync().ConfigureAwait(false);
+            await HaProxy.DisposeAsync();
         }
 
         // The agents before their store: nobody should spend his last second on an election.
         foreach (var node in _nodes)
         {
-            await node.DisposeAsync().ConfigureAwait(false);
+            await node.DisposeAsync();
             Ports.Release(node.Configuration.RestPort);
             Ports.Release(node.Configuration.PostgresPort);
         }
 
         if (Store is not null && Store != _options.Store)
         {
-            await Store.DisposeAsync().ConfigureAwait(false);
+            await Store.DisposeAsync();
         }
 
         foreach (var volume in _volumes.Values)
@@ -345,7 +342,7 @@ public sealed class TestCluster : IAsyncDisposable
         var folder = _folder.Subfolder(name);
         if (_options.VolumeMebibytes is { } size)
         {
-            _volumes.Add(name, await SmallVolume.MountAsync(folder, size).ConfigureAwait(false));
+            _volumes.Add(name, await SmallVolume.MountAsync(folder, size));
         }
 
         var configuration = new AgentConfiguration

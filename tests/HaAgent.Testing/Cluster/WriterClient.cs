@@ -56,8 +56,7 @@ public sealed class WriterClient : IAsyncDisposable
         return await Eventually.YieldsAsync(
             $"a row sent from now on is acknowledged (last failure: {LastFailure})",
             within,
-            () => { lock (_gate) { return Task.FromResult(_rows.Count > 0 && _rows[^1].SentAt > now ? _rows[^1] : null); } })
-            .ConfigureAwait(false);
+            () => { lock (_gate) { return Task.FromResult(_rows.Count > 0 && _rows[^1].SentAt > now ? _rows[^1] : null); } });
     }
 
     /// <summary>Waits until <paramref name="count"/> more rows are acknowledged.</summary>
@@ -88,8 +87,8 @@ public sealed class WriterClient : IAsyncDisposable
     /// <summary>Ends writing.</summary>
     public async Task StopAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _work.ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await _work;
     }
 
     /// <summary>Compares every acknowledged row with what a server has now. Call after <see cref="StopAsync"/>.</summary>
@@ -97,8 +96,8 @@ public sealed class WriterClient : IAsyncDisposable
     {
         var present = new HashSet<long>();
         await using var command = new NpgsqlCommand($"SELECT id FROM {Table}", server);
-        await using var reader = await command.ExecuteReaderAsync().ConfigureAwait(false);
-        while (await reader.ReadAsync().ConfigureAwait(false))
+        await using var reader = await command.ExecuteReaderAsync();
+        while (await reader.ReadAsync())
         {
             present.Add(reader.GetInt64(0));
         }
@@ -110,7 +109,7 @@ public sealed class WriterClient : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await StopAsync().ConfigureAwait(false);
+        await StopAsync();
         _stop.Dispose();
     }
 
@@ -124,7 +123,7 @@ public sealed class WriterClient : IAsyncDisposable
                 await using var connection = new NpgsqlConnection(_targets[target]);
                 // Without the token, here and below: a command that is given up while its connection breaks makes Npgsql throw out of
                 // the cancellation itself. The connection string bounds both.
-                await connection.OpenAsync().ConfigureAwait(false);
+                await connection.OpenAsync();
                 await using var insert = new NpgsqlCommand($"INSERT INTO {Table} (id) VALUES ($1)", connection);
                 var parameter = new NpgsqlParameter<long>();
                 insert.Parameters.Add(parameter);
@@ -136,7 +135,7 @@ public sealed class WriterClient : IAsyncDisposable
                     parameter.TypedValue = ++id;
                     warning = "";
                     var sentAt = Clock.GetTimestamp();
-                    await insert.ExecuteNonQueryAsync().ConfigureAwait(false);
+                    await insert.ExecuteNonQueryAsync();
 
                     // A commit whose wait for a standby was cancelled ends with success and a warning: it promises nothing.
                     if (warning.Length > 0)
@@ -145,7 +144,7 @@ public sealed class WriterClient : IAsyncDisposable
                     }
 
                     Note(new AcknowledgedRow(id, sentAt, Clock.GetTimestamp()));
-                    await Task.Delay(_pace, Clock, _stop.Token).ConfigureAwait(false);
+                    await Task.Delay(_pace, Clock, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -154,7 +153,7 @@ public sealed class WriterClient : IAsyncDisposable
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
             {
-                await NoteFailureAsync(e).ConfigureAwait(false);
+                await NoteFailureAsync(e);
             }
         }
     }
@@ -193,7 +192,7 @@ public sealed class WriterClient : IAsyncDisposable
 
         try
         {
-            await Task.Delay(RetryDelay(), Clock, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(RetryDelay(), Clock, _stop.Token);
         }
         catch (OperationCanceledException)
         {

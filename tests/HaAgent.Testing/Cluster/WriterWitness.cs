@@ -95,13 +95,13 @@ public sealed class WriterWitness : IAsyncDisposable
     /// <summary>Ends the attempts; what was seen stays.</summary>
     public async Task StopAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _work.ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await _work;
     }
 
     public async ValueTask DisposeAsync()
     {
-        await StopAsync().ConfigureAwait(false);
+        await StopAsync();
         _stop.Dispose();
     }
 
@@ -112,14 +112,14 @@ public sealed class WriterWitness : IAsyncDisposable
             try
             {
                 await using var connection = new NpgsqlConnection(node.ConnectionString);
-                await connection.OpenAsync(_stop.Token).ConfigureAwait(false);
+                await connection.OpenAsync(_stop.Token);
                 await using var insert = new NpgsqlCommand(Write, connection);
 
                 // A server that ends may still refuse the last write, and close the connection behind its answer.
                 while (!_stop.IsCancellationRequested && connection.State == ConnectionState.Open)
                 {
-                    await WriteOnceAsync(node.Name, insert).ConfigureAwait(false);
-                    await Task.Delay(Pace, Clock, _stop.Token).ConfigureAwait(false);
+                    await WriteOnceAsync(node.Name, insert);
+                    await Task.Delay(Pace, Clock, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -128,7 +128,7 @@ public sealed class WriterWitness : IAsyncDisposable
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
             {
-                await PauseAsync().ConfigureAwait(false);
+                await PauseAsync();
             }
         }
     }
@@ -138,7 +138,7 @@ public sealed class WriterWitness : IAsyncDisposable
         var sentAt = Clock.GetTimestamp();
         try
         {
-            var timeline = (int)(await insert.ExecuteScalarAsync(_stop.Token).ConfigureAwait(false))!;
+            var timeline = (int)(await insert.ExecuteScalarAsync(_stop.Token))!;
             var write = new WitnessedWrite(node, timeline, sentAt, Clock.GetTimestamp());
             lock (_gate)
             {
@@ -155,7 +155,7 @@ public sealed class WriterWitness : IAsyncDisposable
     {
         try
         {
-            await Task.Delay(Pace, Clock, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(Pace, Clock, _stop.Token);
         }
         catch (OperationCanceledException)
         {

@@ -26,7 +26,7 @@ internal sealed class EtcdGateway : IDisposable
             request["range_end"] = Base64(end);
         }
 
-        var answer = await PostAsync(member, "/v3/kv/range", request).ConfigureAwait(false);
+        var answer = await PostAsync(member, "/v3/kv/range", request);
         return answer["kvs"] is JsonArray found ? [.. found.Select(kv => Stored(kv!.AsObject()))] : [];
     }
 
@@ -36,20 +36,20 @@ internal sealed class EtcdGateway : IDisposable
 
     /// <summary>Whole seconds; negative when the lease has ended.</summary>
     public async Task<TimeSpan> LeaseLeftAsync(EtcdServer member, long lease) =>
-        TimeSpan.FromSeconds(Number(await PostAsync(member, "/v3/lease/timetolive", Named(lease)).ConfigureAwait(false), "TTL"));
+        TimeSpan.FromSeconds(Number(await PostAsync(member, "/v3/lease/timetolive", Named(lease)), "TTL"));
 
     public Task EndLeaseAsync(EtcdServer member, long lease) => PostAsync(member, "/v3/lease/revoke", Named(lease));
 
     public async Task<bool> IsLeaderAsync(EtcdServer member)
     {
-        var status = await PostAsync(member, "/v3/maintenance/status", []).ConfigureAwait(false);
+        var status = await PostAsync(member, "/v3/maintenance/status", []);
         return (string?)status["leader"] == (string?)status["header"]?["member_id"];
     }
 
     /// <summary>Grows with every change of any key.</summary>
     public async Task<long> RevisionAsync(EtcdServer member)
     {
-        var answer = await PostAsync(member, "/v3/kv/range", new() { ["key"] = Base64("/") }).ConfigureAwait(false);
+        var answer = await PostAsync(member, "/v3/kv/range", new() { ["key"] = Base64("/") });
         return Number(answer["header"]!.AsObject(), "revision"); // every answer has one
     }
 
@@ -70,7 +70,7 @@ internal sealed class EtcdGateway : IDisposable
         ];
         foreach (var (path, request) in steps)
         {
-            await PostAsync(member, "/v3/auth/" + path, request).ConfigureAwait(false);
+            await PostAsync(member, "/v3/auth/" + path, request);
         }
 
         _wantsLogin = true;
@@ -111,10 +111,10 @@ internal sealed class EtcdGateway : IDisposable
         if (_wantsLogin)
         {
             var login = new JsonObject { ["name"] = Administrator, ["password"] = AdministratorPassword };
-            token = (string?)(await PostAsync(member, "/v3/auth/authenticate", login, null).ConfigureAwait(false))["token"];
+            token = (string?)(await PostAsync(member, "/v3/auth/authenticate", login, null))["token"];
         }
 
-        return await PostAsync(member, path, body, token).ConfigureAwait(false);
+        return await PostAsync(member, path, body, token);
     }
 
     private async Task<JsonObject> PostAsync(EtcdServer member, string path, JsonObject body, string? token)
@@ -128,9 +128,9 @@ internal sealed class EtcdGateway : IDisposable
             request.Headers.TryAddWithoutValidation("Authorization", token);
         }
 
-        using var response = await _http.SendAsync(request).ConfigureAwait(false);
+        using var response = await _http.SendAsync(request);
         response.EnsureSuccessStatusCode();
-        return JsonNode.Parse(await response.Content.ReadAsStringAsync().ConfigureAwait(false))!.AsObject();
+        return JsonNode.Parse(await response.Content.ReadAsStringAsync())!.AsObject();
     }
 }
 

@@ -107,16 +107,16 @@ public sealed class EtcdServer : IAsyncDisposable
                     throw new InvalidOperationException($"etcd member {Name} has ended:\n{_process?.LastOutput()}");
                 }
 
-                using var answer = await http.GetAsync(new Uri(_metrics + "/health")).ConfigureAwait(false);
+                using var answer = await http.GetAsync(new Uri(_metrics + "/health"));
                 return answer.IsSuccessStatusCode;
-            }).ConfigureAwait(false);
+            });
     }
 
     /// <summary>Its own figures in the text format of Prometheus. Reading them is no call that they count.</summary>
     public async Task<string> MetricsAsync()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        return await http.GetStringAsync(new Uri(_metrics + "/metrics")).ConfigureAwait(false);
+        return await http.GetStringAsync(new Uri(_metrics + "/metrics"));
     }
 
     /// <summary>SIGKILL, and waits for the end.</summary>
@@ -125,14 +125,14 @@ public sealed class EtcdServer : IAsyncDisposable
         if (_process is { } process)
         {
             _process = null;
-            await process.DisposeAsync().ConfigureAwait(false);
+            await process.DisposeAsync();
         }
     }
 
     /// <summary>Ends it and removes its data: the next start begins a store of the same name without a past.</summary>
     public async Task WipeAsync()
     {
-        await KillAsync().ConfigureAwait(false);
+        await KillAsync();
         Directory.Delete(Path.Combine(_folder, "data"), recursive: true);
     }
 
@@ -150,9 +150,9 @@ public sealed class EtcdServer : IAsyncDisposable
             File.Exists(etcdutl) ? etcdutl : InstalledPrograms.EtcdCtl,
             ["snapshot", "restore", snapshotFile, "--data-dir", restored, .. options],
             Patience,
-            unprivileged: true).ConfigureAwait(false);
+            unprivileged: true);
         result.OrThrow();
-        await WipeAsync().ConfigureAwait(false);
+        await WipeAsync();
         Directory.Move(restored, data);
     }
 
@@ -175,7 +175,7 @@ public sealed class EtcdServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await KillAsync().ConfigureAwait(false);
+        await KillAsync();
         Array.ForEach(_ports, Ports.Release);
     }
 

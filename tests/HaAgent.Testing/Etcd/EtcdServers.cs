@@ -31,12 +31,12 @@ public sealed class EtcdServers : IAsyncDisposable
         try
         {
             servers.StartAll();
-            await servers.WaitUntilHealthyAsync().ConfigureAwait(false);
+            await servers.WaitUntilHealthyAsync();
             return servers;
         }
         catch
         {
-            await servers.DisposeAsync().ConfigureAwait(false);
+            await servers.DisposeAsync();
             throw;
         }
     }
@@ -60,7 +60,7 @@ public sealed class EtcdServers : IAsyncDisposable
     /// <summary>Saves all keys and leases with <c>etcdctl snapshot save</c>.</summary>
     public async Task SaveSnapshotAsync(string file)
     {
-        await EtcdCtl.RunAsync(Answering().Endpoint, "snapshot", "save", file).ConfigureAwait(false);
+        await EtcdCtl.RunAsync(Answering().Endpoint, "snapshot", "save", file);
         ServiceUser.Own(file);
     }
 
@@ -68,17 +68,17 @@ public sealed class EtcdServers : IAsyncDisposable
     /// <remarks>The revision goes back, the cluster id stays, and each lease begins again with its full TTL.</remarks>
     public async Task RestoreSnapshotAsync(string file)
     {
-        await Task.WhenAll(Members.Select(member => member.RestoreAsync(file))).ConfigureAwait(false);
+        await Task.WhenAll(Members.Select(member => member.RestoreAsync(file)));
         StartAll();
-        await WaitUntilHealthyAsync().ConfigureAwait(false);
+        await WaitUntilHealthyAsync();
     }
 
     /// <summary>Restarts all members without data, on the same ports, and waits until they have a leader.</summary>
     public async Task WipeAsync()
     {
-        await Task.WhenAll(Members.Select(member => member.WipeAsync())).ConfigureAwait(false);
+        await Task.WhenAll(Members.Select(member => member.WipeAsync()));
         StartAll();
-        await WaitUntilHealthyAsync().ConfigureAwait(false);
+        await WaitUntilHealthyAsync();
     }
 
     /// <summary>The member that leads the store's own consensus.</summary>
@@ -86,7 +86,7 @@ public sealed class EtcdServers : IAsyncDisposable
     {
         foreach (var member in Members.Where(member => member.Answers))
         {
-            if (await _gateway.IsLeaderAsync(member).ConfigureAwait(false))
+            if (await _gateway.IsLeaderAsync(member))
             {
                 return member;
             }
@@ -97,13 +97,13 @@ public sealed class EtcdServers : IAsyncDisposable
 
     /// <summary>The value of a key, read linearizably; null when it does not exist.</summary>
     public async Task<StoredValue?> ReadAsync(string key) =>
-        await _gateway.RangeAsync(Answering(), key).ConfigureAwait(false) is [var found] ? found.Value : null;
+        await _gateway.RangeAsync(Answering(), key) is [var found] ? found.Value : null;
 
     /// <summary>Every key that begins with <paramref name="prefix"/>, and its value.</summary>
     public async Task<IReadOnlyDictionary<string, StoredValue>> ReadAllAsync(string prefix)
     {
         var end = prefix[..^1] + (char)(prefix[^1] + 1); // the first string that does not begin so
-        return (await _gateway.RangeAsync(Answering(), prefix, end).ConfigureAwait(false)).ToDictionary();
+        return (await _gateway.RangeAsync(Answering(), prefix, end)).ToDictionary();
     }
 
     /// <summary>Writes a key that hangs on no lease, as something that is no agent of ours.</summary>
@@ -139,18 +139,18 @@ public sealed class EtcdServers : IAsyncDisposable
             within,
             async () =>
             {
-                var left = await LeaseLeftAsync(value).ConfigureAwait(false);
+                var left = await LeaseLeftAsync(value);
                 var renewed = left > least;
                 least = left < least ? left : least;
                 return renewed;
-            }).ConfigureAwait(false);
+            });
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (var member in Members)
         {
-            await member.DisposeAsync().ConfigureAwait(false);
+            await member.DisposeAsync();
         }
 
         _gateway.Dispose();

@@ -91,14 +91,14 @@ public sealed class ChildProcess : IAsyncDisposable
     public async Task KillAsync()
     {
         Send(Signal.Kill);
-        await WaitForExitAsync(DeathTakes).ConfigureAwait(false);
+        await WaitForExitAsync(DeathTakes);
     }
 
     /// <summary>SIGKILL to everything in its session.</summary>
     public async Task KillSessionAsync()
     {
         LinuxProcesses.KillAll(() => LinuxProcesses.OfSession(Pid));
-        await WaitForExitAsync(DeathTakes).ConfigureAwait(false);
+        await WaitForExitAsync(DeathTakes);
     }
 
     /// <summary>The exit code, once it has ended.</summary>
@@ -108,7 +108,7 @@ public sealed class ChildProcess : IAsyncDisposable
         using var deadline = new CancellationTokenSource(within);
         try
         {
-            await _process.WaitForExitAsync(deadline.Token).ConfigureAwait(false);
+            await _process.WaitForExitAsync(deadline.Token);
             return _process.ExitCode;
         }
         catch (OperationCanceledException)
@@ -124,7 +124,7 @@ public sealed class ChildProcess : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await KillSessionAsync().ConfigureAwait(false);
+        await KillSessionAsync();
         _process.Dispose();
     }
 

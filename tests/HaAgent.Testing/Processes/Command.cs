@@ -47,9 +47,9 @@ public static class Command
         {
             var output = process.StandardOutput.ReadToEndAsync(deadline.Token);
             var errors = process.StandardError.ReadToEndAsync(deadline.Token);
-            await WriteInputAsync(process, input).ConfigureAwait(false);
-            var (text, errorText) = (await output.ConfigureAwait(false), await errors.ConfigureAwait(false));
-            await process.WaitForExitAsync(deadline.Token).ConfigureAwait(false);
+            await WriteInputAsync(process, input);
+            var (text, errorText) = (await output, await errors);
+            await process.WaitForExitAsync(deadline.Token);
             return new CommandResult(process.ExitCode, text, errorText, TimeProvider.System.GetElapsedTime(began));
         }
         catch (OperationCanceledException)
@@ -63,7 +63,7 @@ public static class Command
     {
         try
         {
-            await process.StandardInput.WriteAsync(input).ConfigureAwait(false);
+            await process.StandardInput.WriteAsync(input);
             process.StandardInput.Close();
         }
         catch (IOException)

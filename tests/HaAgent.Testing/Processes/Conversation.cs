@@ -49,8 +49,8 @@ public sealed class Conversation : IAsyncDisposable
 
     public async Task SayAsync(string line)
     {
-        await _process.StandardInput.WriteAsync(line + "\n").ConfigureAwait(false);
-        await _process.StandardInput.FlushAsync().ConfigureAwait(false);
+        await _process.StandardInput.WriteAsync(line + "\n");
+        await _process.StandardInput.FlushAsync();
     }
 
     /// <summary>Ctrl-C.</summary>
@@ -60,10 +60,10 @@ public sealed class Conversation : IAsyncDisposable
     /// <exception cref="TimeoutException">It did not come.</exception>
     public async Task<CommandResult> EndAsync(TimeSpan within)
     {
-        await _process.WaitForExitAsync().WaitAsync(within).ConfigureAwait(false);
-        await _listening.ConfigureAwait(false);
+        await _process.WaitForExitAsync().WaitAsync(within);
+        await _listening;
         return new CommandResult(
-            _process.ExitCode, Heard, await _errors.ConfigureAwait(false), TimeProvider.System.GetElapsedTime(_began));
+            _process.ExitCode, Heard, await _errors, TimeProvider.System.GetElapsedTime(_began));
     }
 
     public async ValueTask DisposeAsync()
@@ -71,17 +71,17 @@ public sealed class Conversation : IAsyncDisposable
         if (!_process.HasExited)
         {
             _process.Kill(entireProcessTree: true);
-            await _process.WaitForExitAsync().ConfigureAwait(false);
+            await _process.WaitForExitAsync();
         }
 
-        await _listening.ConfigureAwait(false);
+        await _listening;
         _process.Dispose();
     }
 
     private async Task ListenAsync()
     {
         var buffer = new char[4096];
-        while (await _process.StandardOutput.ReadAsync(buffer).ConfigureAwait(false) is > 0 and var read)
+        while (await _process.StandardOutput.ReadAsync(buffer) is > 0 and var read)
         {
             lock (_heard)
             {

@@ -69,8 +69,8 @@ public sealed class NotifySocket : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _reading.ConfigureAwait(false);
+        await _stop.CancelAsync();
+        await _reading;
         _socket.Dispose();
         _stop.Dispose();
     }
@@ -82,7 +82,7 @@ public sealed class NotifySocket : IAsyncDisposable
         {
             while (true)
             {
-                var length = await _socket.ReceiveAsync(buffer, _stop.Token).ConfigureAwait(false);
+                var length = await _socket.ReceiveAsync(buffer, _stop.Token);
                 var lines = Encoding.UTF8.GetString(buffer, 0, length).Split('\n');
                 var fields = lines.Select(line => line.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]);
                 lock (_gate)

@@ -18,7 +18,7 @@ public sealed class SmallVolume : IDisposable
     /// <summary>Mounts one on a folder, which must be empty.</summary>
     public static async Task<SmallVolume> MountAsync(string folder, int mebibytes)
     {
-        (await MountOnAsync(folder, mebibytes).ConfigureAwait(false)).OrThrow();
+        (await MountOnAsync(folder, mebibytes)).OrThrow();
         ServiceUser.CreateFolder(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return new SmallVolume(folder);
     }
@@ -67,7 +67,7 @@ public sealed class SmallVolume : IDisposable
         }
 
         using var folder = TempFolder.Create("v");
-        var result = await MountOnAsync(folder.Path, 1).ConfigureAwait(false);
+        var result = await MountOnAsync(folder.Path, 1);
         if (result.ExitCode != 0)
         {
             return $"This machine mounts no volume: {result.Err.Trim()}";

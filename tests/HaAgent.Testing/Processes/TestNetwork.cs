@@ -32,19 +32,19 @@ public sealed class TestNetwork : IAsyncDisposable
 
     public static async Task<TestNetwork> CreateAsync(IEnumerable<string> names)
     {
-        var network = await BridgeAsync().ConfigureAwait(false);
+        var network = await BridgeAsync();
         try
         {
             foreach (var name in names)
             {
-                await network.AddAsync(name).ConfigureAwait(false);
+                await network.AddAsync(name);
             }
 
             return network;
         }
         catch
         {
-            await network.DisposeAsync().ConfigureAwait(false);
+            await network.DisposeAsync();
             throw;
         }
     }
@@ -57,18 +57,18 @@ public sealed class TestNetwork : IAsyncDisposable
 
     public async Task HealAsync(string name)
     {
-        await IpAsync("-n", this[name].Namespace, "neigh", "flush", "dev", "eth0", "nud", "permanent").ConfigureAwait(false);
+        await IpAsync("-n", this[name].Namespace, "neigh", "flush", "dev", "eth0", "nud", "permanent");
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (var (index, host) in _hosts.Values.Index())
         {
-            await IpAsync("link", "delete", Cable(index)).ConfigureAwait(false); // with the host it would go at some later time
-            await IpAsync("netns", "delete", host.Namespace).ConfigureAwait(false);
+            await IpAsync("link", "delete", Cable(index)); // with the host it would go at some later time
+            await IpAsync("netns", "delete", host.Namespace);
         }
 
-        await IpAsync("link", "delete", Bridge).ConfigureAwait(false);
+        await IpAsync("link", "delete", Bridge);
     }
 
     /// <summary>The first number that no other run has taken.</summary>
@@ -78,12 +78,12 @@ public sealed class TestNetwork : IAsyncDisposable
         {
             var network = new TestNetwork(number);
             var made = await Command.RunAsync(
-                InstalledPrograms.Ip, ["link", "add", network.Bridge, "type", "bridge"], Soon).ConfigureAwait(false);
+                InstalledPrograms.Ip, ["link", "add", network.Bridge, "type", "bridge"], Soon);
             if (made.ExitCode == 0)
             {
-                await IpAsync("address", "add", network.Address(1) + "/24", "dev", network.Bridge).ConfigureAwait(false);
-                await IpAsync("address", "add", network.StoreAddress + "/24", "dev", network.Bridge).ConfigureAwait(false);
-                await IpAsync("link", "set", network.Bridge, "up").ConfigureAwait(false);
+                await IpAsync("address", "add", network.Address(1) + "/24", "dev", network.Bridge);
+                await IpAsync("address", "add", network.StoreAddress + "/24", "dev", network.Bridge);
+                await IpAsync("link", "set", network.Bridge, "up");
                 return network;
             }
 
@@ -103,7 +103,7 @@ public sealed class TestNetwork : IAsyncDisposable
 
         try
         {
-            await using var network = await CreateAsync(["x"]).ConfigureAwait(false);
+            await using var network = await CreateAsync(["x"]);
             return null;
         }
         catch (Exception e) when (e is InvalidOperationException or System.ComponentModel.Win32Exception)
@@ -113,27 +113,26 @@ public sealed class TestNetwork : IAsyncDisposable
     }
 
     private static async Task IpAsync(params string[] arguments) =>
-        (await Command.RunAsync(InstalledPrograms.Ip, arguments, Soon).ConfigureAwait(false)).OrThrow();
+        (await Command.RunAsync(InstalledPrograms.Ip, arguments, Soon)).OrThrow();
 
     private async Task AddAsync(string name)
     {
         var host = new TestHost($"{Bridge}-{name}", Address(11 + _hosts.Count));
         var cable = Cable(_hosts.Count);
-        await IpAsync("netns", "add", host.Namespace).ConfigureAwait(false);
+        await IpAsync("netns", "add", host.Namespace);
         _hosts.Add(name, host);
-        await IpAsync("link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", host.Namespace).ConfigureAwait(false);
-        await IpAsync("link", "set", cable, "master", Bridge, "up").ConfigureAwait(false);
-        await IpAsync("-n", host.Namespace, "address", "add", host.Address + "/24", "dev", "eth0").ConfigureAwait(false);
-        await IpAsync("-n", host.Namespace, "link", "set", "eth0", "up").ConfigureAwait(false);
-        await IpAsync("-n", host.Namespace, "link", "set", "lo", "up").ConfigureAwait(false);
+        await IpAsync("link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", host.Namespace);
+        await IpAsync("link", "set", cable, "master", Bridge, "up");
+        await IpAsync("-n", host.Namespace, "address", "add", host.Address + "/24", "dev", "eth0");
+        await IpAsync("-n", host.Namespace, "link", "set", "eth0", "up");
+        await IpAsync("-n", host.Namespace, "link", "set", "lo", "up");
     }
 
     private async Task CutAsync(string name, IEnumerable<string> addresses)
     {
         foreach (var address in addresses)
         {
-            await IpAsync("-n", this[name].Namespace, "neigh", "replace", address, "lladdr", NobodysHardware, "dev", "eth0", "nud", "permanent")
-                .ConfigureAwait(false);
+            await IpAsync("-n", this[name].Namespace, "neigh", "replace", address, "lladdr", NobodysHardware, "dev", "eth0", "nud", "permanent");
         }
     }
 
