@@ -5,13 +5,14 @@ namespace HaAgent.Build.Compilation;
 /// <summary>Formats the C# sources, and checks them and the shell scripts.</summary>
 internal static class Lint
 {
-    private static readonly string[] Format = ["format", "whitespace", ".", "--folder", "--exclude", "artifacts"];
+    private static readonly string[] RestoreTools = ["tool", "restore"];
     private static readonly string[] ShellScripts = ["build.sh", ".ci/run", "tests/HaAgent.Bench/patroni.sh"];
 
     public static async Task FormatAsync(CancellationToken cancellation)
     {
         await using var dotnet = new DotNet();
-        await dotnet.RunAsync(Format, cancellation);
+        await dotnet.RunAsync(RestoreTools, cancellation);
+        await dotnet.RunAsync(["csharpier", "format", "."], cancellation);
     }
 
     /// <exception cref="BuildException">A file is not formatted, or ShellCheck reported a problem.</exception>
@@ -19,11 +20,12 @@ internal static class Lint
     {
         await using var scope = new ProcessScope();
         await scope.RunQuietlyAsync(new Invocation("shellcheck", ShellScripts), cancellation);
+        await scope.RunQuietlyAsync(new Invocation("dotnet", RestoreTools), cancellation);
         try
         {
-            await scope.RunQuietlyAsync(new Invocation("dotnet", [.. Format, "--verify-no-changes"]), cancellation);
+            await scope.RunQuietlyAsync(new Invocation("dotnet", ["csharpier", "check", "."]), cancellation);
         }
-        catch (BuildException e) when (e.Message.Contains(": error ", StringComparison.Ordinal))
+        catch (BuildException e) when (e.Message.Contains("Was not formatted", StringComparison.Ordinal))
         {
             throw new BuildException($"Some files are not formatted. Run \"./build.sh format\".\n{e.Message}");
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace HaAgent.Build.Mutation;
 
@@ -13,11 +14,12 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
         return [.. entries.Select(ParseFields).Where(fields => fields.Count > 0).Select(Create)];
     }
 
-    private static Dictionary<string, string> ParseFields(string entry) => entry
-        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-        .Where(line => !line.StartsWith('#'))
-        .Select(line => line.Split(':', 2, StringSplitOptions.TrimEntries))
-        .ToDictionary(pair => pair[0], pair => pair[^1]);
+    private static Dictionary<string, string> ParseFields(string entry) =>
+        entry
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(line => !line.StartsWith('#'))
+            .Select(line => line.Split(':', 2, StringSplitOptions.TrimEntries))
+            .ToDictionary(pair => pair[0], pair => pair[^1]);
 
     private static Mutant Create(Dictionary<string, string> fields)
     {
@@ -26,31 +28,31 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
             Field("name"),
             [.. prefixes.Select(p => new LineEdit(Field(p + "file"), Field(p + "line"), Field(p + "becomes")))],
             Field("laws"),
-            fields.TryGetValue("seed", out var seed) ? int.Parse(seed, CultureInfo.InvariantCulture) : null);
+            fields.TryGetValue("seed", out var seed) ? int.Parse(seed, CultureInfo.InvariantCulture) : null
+        );
 
-        string Field(string key) => fields.GetValueOrDefault(key)
+        string Field(string key) =>
+            fields.GetValueOrDefault(key)
             ?? throw new BuildException($"An entry of eng/mutants.txt has no \"{key}\": {fields.Values.First()}");
     }
 }
 
-/// <summary>The replacement of one source line.</summary>
+/// <summary>The replacement of one source line, which the formatter may have wrapped over several lines.</summary>
 /// <param name="File">A path relative to the root of the repository.</param>
-/// <param name="Line">The line without its indentation.</param>
+/// <param name="Line">The line. White space is ignored.</param>
 internal sealed record LineEdit(string File, string Line, string Replacement)
 {
     /// <exception cref="BuildException">The source does not contain the line exactly once.</exception>
     public string ApplyTo(string source)
     {
-        var lines = source.Split('\n');
-        var count = lines.Count(Matches);
+        var characters = Line.Where(c => !char.IsWhiteSpace(c)).Select(c => Regex.Escape(c.ToString()));
+        var pattern = new Regex($@"^ *{string.Join(@"\s*", characters)}$", RegexOptions.Multiline);
+        var count = pattern.Count(source);
         if (count != 1)
         {
             throw new BuildException($"{File} must contain this line once, but contains it {count} times: {Line}");
         }
 
-        lines[Array.FindIndex(lines, Matches)] = Replacement;
-        return string.Join('\n', lines);
+        return pattern.Replace(source, _ => Replacement);
     }
-
-    private bool Matches(string line) => line.Trim() == Line;
 }

@@ -48,7 +48,8 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     private static void CopySources()
     {
         Paths.DeleteDirectory(Tree);
-        var files = Paths.SourceFiles("src", "eng", $"tests/{Simulator}")
+        var files = Paths
+            .SourceFiles("src", "eng", $"tests/{Simulator}")
             .Concat(Paths.BuildSettings)
             .Append(Path.Join(Paths.Root, "tests/Directory.Build.props"));
         foreach (var file in files)
@@ -89,7 +90,9 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
 
             // A mutation often leaves unreachable code or an unused variable, so warnings are disabled.
             await dotnet.CompileAsync(
-                ["build", Project, "--no-restore", "-p:RunAnalyzers=false", "-p:WarningLevel=0"], cancellation);
+                ["build", Project, "--no-restore", "-p:RunAnalyzers=false", "-p:WarningLevel=0"],
+                cancellation
+            );
         }
         finally
         {
@@ -118,7 +121,15 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     {
         var log = Path.Join(Tree, $"{mutant.Name}.log");
         string[] arguments =
-            [$"{count}", "--from", $"{first}", "--first", "--no-coverage", "--laws", mutant.Invariants];
+        [
+            $"{count}",
+            "--from",
+            $"{first}",
+            "--first",
+            "--no-coverage",
+            "--laws",
+            mutant.Invariants,
+        ];
         await using var scope = new ProcessScope();
         var exitCode = await scope.RunAsync(
             new Invocation(Paths.ProgramOf(Simulator, Tree), arguments)
@@ -127,7 +138,8 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
                 IdlePriority = idlePriority,
                 Timeout = TimeSpan.FromMinutes(60),
             },
-            cancellation);
+            cancellation
+        );
         if (exitCode == 0)
         {
             return null;
