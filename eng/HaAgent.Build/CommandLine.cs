@@ -113,7 +113,8 @@ internal static class CommandLine
             command.Add(count);
             command.Add(seed);
             return command.Runs(result =>
-                suites.SoakAsync(suite(result.GetValue(count), result.GetValue(seed) ?? Random.Shared.Next(32768))));
+                suites.SoakAsync(suite(result.GetValue(count), result.GetValue(seed) ?? Random.Shared.Next(32768)))
+            );
         }
     }
 
@@ -126,7 +127,8 @@ internal static class CommandLine
               --ours       omit Patroni
               --minutes N  leave the clusters idle for N minutes instead of 2
               --bin DIR    measure the programs in DIR instead of artifacts/publish
-            """);
+            """
+        );
         footprint.Runs(result => programs.BenchAsync(Values(result, "arguments")));
         var bench = Verb("bench", "Run a benchmark.");
         bench.Add(footprint);

@@ -15,7 +15,9 @@ internal static class Paths
 
     /// <summary>The files in the root directory that affect the compilation of every project.</summary>
     public static IEnumerable<string> BuildSettings =>
-        Directory.GetFiles(Root, "Directory.*.props").Order(StringComparer.Ordinal)
+        Directory
+            .GetFiles(Root, "Directory.*.props")
+            .Order(StringComparer.Ordinal)
             .Concat([Path.Join(Root, "global.json"), Path.Join(Root, ".editorconfig")]);
 
     /// <summary>The executable that a Release build of a project in <c>tests</c> produces.</summary>
@@ -25,10 +27,11 @@ internal static class Paths
     public static string Relative(string path) => Path.GetRelativePath(Root, path);
 
     /// <summary>All files below these directories of the repository, except build output.</summary>
-    public static IEnumerable<string> SourceFiles(params string[] directories) => directories
-        .SelectMany(name => Directory.EnumerateFiles(Path.Join(Root, name), "*", SearchOption.AllDirectories))
-        .Where(file => !Relative(file).Split('/').Any(part => part is "bin" or "obj"))
-        .Order(StringComparer.Ordinal);
+    public static IEnumerable<string> SourceFiles(params string[] directories) =>
+        directories
+            .SelectMany(name => Directory.EnumerateFiles(Path.Join(Root, name), "*", SearchOption.AllDirectories))
+            .Where(file => !Relative(file).Split('/').Any(part => part is "bin" or "obj"))
+            .Order(StringComparer.Ordinal);
 
     public static void DeleteDirectory(string path)
     {

@@ -15,7 +15,8 @@ try
         EnableDefaultExceptionHandler = false,
         ProcessTerminationTimeout = null,
     };
-    return await CommandLine.Create(interruption.Token)
+    return await CommandLine
+        .Create(interruption.Token)
         .Parse(args is [] or ["help"] ? ["--help"] : args)
         .InvokeAsync(configuration);
 }
@@ -31,8 +32,8 @@ catch (BuildException e)
 
 // The process keeps running after a signal until every step has stopped its servers.
 PosixSignalRegistration CancelOn(PosixSignal signal, int exitCode) => PosixSignalRegistration.Create(signal, context =>
-{
-    context.Cancel = true;
-    interruptedExitCode = exitCode;
-    interruption.Cancel();
-});
+    {
+        context.Cancel = true;
+        interruptedExitCode = exitCode;
+        interruption.Cancel();
+    });

@@ -46,14 +46,20 @@ internal sealed class CtlContext : IDisposable
 
     public MemberApi Api => _api ??= new(Settings.ReadTls(), Clock) { Credentials = new(Settings.ReadCredentials) };
 
-    public IClusterStore Open(string cluster) => Settings.HasCitus
-        ? throw new CtlException("Citus clusters are not in this version: take the citus section out of the configuration.")
-        : _sources.Open(Settings, cluster);
+    public IClusterStore Open(string cluster) =>
+        Settings.HasCitus
+            ? throw new CtlException(
+                "Citus clusters are not in this version: take the citus section out of the configuration."
+            )
+            : _sources.Open(Settings, cluster);
 
     /// <summary>The cluster named, or the configuration's <c>scope</c>.</summary>
-    public string ClusterOrScope(string? given) => given ?? Settings.Scope
+    public string ClusterOrScope(string? given) =>
+        given
+        ?? Settings.Scope
         ?? throw new CtlException(
-            "No cluster name was given and the configuration has no scope: name the cluster, or set scope.");
+            "No cluster name was given and the configuration has no scope: name the cluster, or set scope."
+        );
 
     /// <summary>Local time with so many fractional digits, cut off rather than rounded.</summary>
     public string Timestamp(int fractionalDigits = 0)
@@ -73,4 +79,5 @@ internal sealed record CtlHost(
     Func<string, string?> Variable,
     ICtlSources Sources,
     ISqlServers Sql,
-    Interrupts Interrupts);
+    Interrupts Interrupts
+);

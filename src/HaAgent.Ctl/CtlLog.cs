@@ -6,7 +6,13 @@ namespace HaAgent.Ctl;
 internal sealed class CtlLog(TextWriter error, TimeProvider clock, Func<string, string?> variable)
 {
     private static readonly string[] LevelVariables =
-        ["LOGLEVEL", "PATRONI_LOGLEVEL", "PATRONI_LOG_LEVEL", "HAAGENT_LOGLEVEL", "HAAGENT_LOG_LEVEL"];
+    [
+        "LOGLEVEL",
+        "PATRONI_LOGLEVEL",
+        "PATRONI_LOG_LEVEL",
+        "HAAGENT_LOGLEVEL",
+        "HAAGENT_LOG_LEVEL",
+    ];
 
     public void Warning(string message)
     {
@@ -17,6 +23,7 @@ internal sealed class CtlLog(TextWriter error, TimeProvider clock, Func<string, 
         }
     }
 
-    private bool Quiet => LevelVariables.Select(variable).LastOrDefault(level => !string.IsNullOrEmpty(level))
-        is { } level && level.ToUpperInvariant() is "ERROR" or "CRITICAL" or "FATAL";
+    private bool Quiet =>
+        LevelVariables.Select(variable).LastOrDefault(level => !string.IsNullOrEmpty(level)) is { } level
+        && level.ToUpperInvariant() is "ERROR" or "CRITICAL" or "FATAL";
 }

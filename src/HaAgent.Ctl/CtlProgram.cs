@@ -46,8 +46,10 @@ internal static class CtlProgram
         if (globals.Has(CommonOptions.Help) || left.Length == 0)
         {
             var asked = globals.Has(CommonOptions.Help);
-            var help = new HelpText(host.Program, isColoured && asked)
-                .Render(CommonOptions.Global, [.. CommandTable.All.Select(known => known.Spec)]);
+            var help = new HelpText(host.Program, isColoured && asked).Render(
+                CommonOptions.Global,
+                [.. CommandTable.All.Select(known => known.Spec)]
+            );
             await (asked ? host.Terminal.Out : host.Terminal.Error).WriteAsync(help);
             return asked ? Success : Misused;
         }
@@ -68,7 +70,8 @@ internal static class CtlProgram
         var options = new GlobalOptions(
             globals.Text(CommonOptions.ConfigFile),
             globals.Text(CommonOptions.DcsUrl) ?? NotEmpty(host.Variable("DCS_URL")),
-            globals.Has(CommonOptions.Insecure));
+            globals.Has(CommonOptions.Insecure)
+        );
         using var ctl = new CtlContext(host, options);
         await command.RunAsync(args, ctl, stop);
         return Success;

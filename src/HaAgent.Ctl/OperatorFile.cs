@@ -9,9 +9,7 @@ internal static class OperatorFile
     {
         try
         {
-            return file == "-"
-                ? await ctl.Terminal.ReadToEndAsync(stop)
-                : await File.ReadAllTextAsync(file, stop);
+            return file == "-" ? await ctl.Terminal.ReadToEndAsync(stop) : await File.ReadAllTextAsync(file, stop);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -18,12 +18,24 @@ internal static class Program
             interrupts.Interrupt();
         });
         var terminal = new Terminal(
-            Console.In, Console.Out, Console.Error, outputIsTerminal: !Console.IsOutputRedirected,
-            Console.IsInputRedirected ? null : Keyboard.ReadSecret);
+            Console.In,
+            Console.Out,
+            Console.Error,
+            outputIsTerminal: !Console.IsOutputRedirected,
+            Console.IsInputRedirected ? null : Keyboard.ReadSecret
+        );
         var environment = ProcessEnvironment.Capture();
         var sources = new ConfiguredSources(environment, TimeProvider.System);
         var sql = new NpgsqlServers(environment.GetValueOrDefault);
-        var host = new CtlHost(CalledBy(), terminal, TimeProvider.System, environment.GetValueOrDefault, sources, sql, interrupts);
+        var host = new CtlHost(
+            CalledBy(),
+            terminal,
+            TimeProvider.System,
+            environment.GetValueOrDefault,
+            sources,
+            sql,
+            interrupts
+        );
         return await CtlProgram.RunAsync(args, host);
     }
 

@@ -2,7 +2,13 @@ namespace HaAgent.Ctl;
 
 /// <summary>Where the operator is: the three streams, and whether the output is a screen.</summary>
 /// <param name="readSecret">Reads a line that is not shown; null: the input shows nothing anyway.</param>
-internal sealed class Terminal(TextReader input, TextWriter output, TextWriter error, bool outputIsTerminal, Func<string?>? readSecret = null)
+internal sealed class Terminal(
+    TextReader input,
+    TextWriter output,
+    TextWriter error,
+    bool outputIsTerminal,
+    Func<string?>? readSecret = null
+)
 {
     public TextWriter Out { get; } = output;
     public TextWriter Error { get; } = error;

@@ -79,7 +79,8 @@ public sealed unsafe class DeadlineWord : IDisposable
     public long Margin => Volatile.Read(ref At(MarginOffset));
 
     /// <summary>Device and inode of the data directory; zeros while not known.</summary>
-    public (long Device, long Inode) Identity => (Volatile.Read(ref At(DeviceOffset)), Volatile.Read(ref At(InodeOffset)));
+    public (long Device, long Inode) Identity =>
+        (Volatile.Read(ref At(DeviceOffset)), Volatile.Read(ref At(InodeOffset)));
 
     /// <summary>The leases last recorded for the leader key and the member key; 0 where none was.</summary>
     public (long Leader, long Member) Leases =>
@@ -99,7 +100,8 @@ public sealed unsafe class DeadlineWord : IDisposable
     }
 
     /// <summary>Whether the agent wakes its guard when that matters: <see cref="TryArm"/>. An agent of an earlier version does not.</summary>
-    public bool AgentKnocks => Volatile.Read(ref At(KnocksOffset)) is var pid && pid != 0 && pid == Volatile.Read(ref At(AgentPidOffset));
+    public bool AgentKnocks =>
+        Volatile.Read(ref At(KnocksOffset)) is var pid && pid != 0 && pid == Volatile.Read(ref At(AgentPidOffset));
 
     /// <summary>The guard that watches the word; 0 when none ever did.</summary>
     public int GuardPid => (int)Volatile.Read(ref At(GuardPidOffset));
@@ -253,8 +255,15 @@ public sealed unsafe class DeadlineWord : IDisposable
         return new DeadlineWord(
             stream.SafeFileHandle,
             MemoryMappedFile.CreateFromFile(
-                stream, null, Length, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false),
-            path);
+                stream,
+                null,
+                Length,
+                MemoryMappedFileAccess.ReadWrite,
+                HandleInheritability.None,
+                leaveOpen: false
+            ),
+            path
+        );
     }
 
     private static void Fill(FileStream stream)
@@ -305,7 +314,9 @@ public sealed unsafe class DeadlineWord : IDisposable
         var bytes = Encoding.UTF8.GetBytes(DataDirectoryKey.Resolve(dataDirectory));
         if (bytes.Length > Length - PathOffset - sizeof(int))
         {
-            throw new IOException($"The path of the data directory is longer than a deadline word can hold: {dataDirectory}");
+            throw new IOException(
+                $"The path of the data directory is longer than a deadline word can hold: {dataDirectory}"
+            );
         }
 
         *(int*)(_bytes + PathOffset) = bytes.Length;

@@ -14,7 +14,9 @@ public static class GuardCommand
         try
         {
             using var word = DeadlineWord.Watch(wordFile);
-            using var server = new ServerProcesses([word.DataDirectory().ToArray()], () => word.State == WordState.Fired);
+            using var server = new ServerProcesses([word.DataDirectory().ToArray()], () =>
+                word.State == WordState.Fired
+            );
             using var timer = new BoottimeTimer();
             using var knocks = new KnockListener(wordFile);
             var loop = new GuardLoop(word, server, timer, knocks, journal);

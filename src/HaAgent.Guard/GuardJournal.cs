@@ -29,7 +29,8 @@ internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.
     }
 
     /// <summary>Kept until <see cref="SayWhatIsLeft"/>, because nothing may delay the guard before its first look.</summary>
-    public void Notice(string text) => Begin("WARNING: "u8).Add("lease guard: "u8).Add(Encoding.UTF8.GetBytes(text)).Keep();
+    public void Notice(string text) =>
+        Begin("WARNING: "u8).Add("lease guard: "u8).Add(Encoding.UTF8.GetBytes(text)).Keep();
 
     /// <summary>Kept in the same way.</summary>
     public void Watching(int pid, ReadOnlySpan<byte> dataDirectory) =>
@@ -43,14 +44,19 @@ internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.
     /// <param name="took">Nanoseconds since then.</param>
     public void Ended(ReadOnlySpan<byte> dataDirectory, bool killed, long? late, long took) =>
         What(dataDirectory, killed ? " was killed ("u8 : " was stopped (immediate; "u8, late)
-            .Add("gone after "u8).Add(took / 1_000_000).Add(" ms): "u8)
+            .Add("gone after "u8)
+            .Add(took / 1_000_000)
+            .Add(" ms): "u8)
             .Add(late is null ? "its start is the agent's"u8 : "the agent was stopped, killed or held up"u8)
             .Write();
 
     /// <summary>Some of its processes have got SIGKILL and do not end.</summary>
     public void Left(ReadOnlySpan<byte> dataDirectory, int processes, long? late, long took) =>
         What(dataDirectory, " was killed but cannot be ended yet ("u8, late)
-            .Add("processes left after "u8).Add(took / 1_000_000).Add(" ms: "u8).Add(processes)
+            .Add("processes left after "u8)
+            .Add(took / 1_000_000)
+            .Add(" ms: "u8)
+            .Add(processes)
             .Add("): they take no signal, as while a disk hangs"u8)
             .Write();
 
@@ -58,9 +64,16 @@ internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.
     {
         Begin("CRITICAL: "u8).Add("lease guard: "u8);
         return late is { } nanoseconds
-            ? Add("the lease was not renewed in time, PostgreSQL in "u8).Add(dataDirectory).Add(happened)
-                .Add("begun "u8).Add(nanoseconds / 1_000_000).Add(" ms after the deadline, "u8)
-            : Add("PostgreSQL in "u8).Add(dataDirectory).Add(" ran though the guard had fired before, and"u8).Add(happened);
+            ? Add("the lease was not renewed in time, PostgreSQL in "u8)
+                .Add(dataDirectory)
+                .Add(happened)
+                .Add("begun "u8)
+                .Add(nanoseconds / 1_000_000)
+                .Add(" ms after the deadline, "u8)
+            : Add("PostgreSQL in "u8)
+                .Add(dataDirectory)
+                .Add(" ran though the guard had fired before, and"u8)
+                .Add(happened);
     }
 
     private GuardJournal Begin(ReadOnlySpan<byte> level)

@@ -6,7 +6,13 @@ namespace HaAgent.Guard;
 /// agent that wakes up at this moment cannot continue as if nothing had happened. While the word says FIRED, everything that runs in the data
 /// directory is ended: <see cref="Firing"/>.
 /// </remarks>
-internal sealed class GuardLoop(DeadlineWord word, ServerProcesses server, BoottimeTimer timer, KnockListener knocks, GuardJournal journal)
+internal sealed class GuardLoop(
+    DeadlineWord word,
+    ServerProcesses server,
+    BoottimeTimer timer,
+    KnockListener knocks,
+    GuardJournal journal
+)
 {
     /// <summary>How often it looks when it has fired, or when nobody can wake it. Nanoseconds.</summary>
     private const long LookOften = 250_000_000;
@@ -49,7 +55,14 @@ internal sealed class GuardLoop(DeadlineWord word, ServerProcesses server, Boott
     /// <exception cref="IOException">Something that a firing needs is refused.</exception>
     public void Rehearse()
     {
-        using (var nobody = new ServerProcesses([[0]], static () => false))
+        using (
+            var nobody = new ServerProcesses(
+                [
+                    [0],
+                ],
+                static () => false
+            )
+        )
         {
             nobody.Rehearse();
         }

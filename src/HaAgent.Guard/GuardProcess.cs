@@ -46,15 +46,22 @@ public sealed class GuardProcess : IDisposable
         var ended = new List<int>();
         foreach (var folder in Directory.EnumerateDirectories("/proc"))
         {
-            if (!int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
-                || pid == own || !IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal)))
+            if (
+                !int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+                || pid == own
+                || !IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
+            )
             {
                 continue;
             }
 
             using var handle = PidFd.TryOpen(pid);
-            if (handle is not null && IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
-                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory) && handle.Send(PidFd.SigKill))
+            if (
+                handle is not null
+                && IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
+                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
+                && handle.Send(PidFd.SigKill)
+            )
             {
                 ended.Add(pid);
             }
@@ -78,7 +85,9 @@ public sealed class GuardProcess : IDisposable
     private static bool IsGuard(int pid, Predicate<string> watches)
     {
         Span<byte> buffer = stackalloc byte[8192];
-        var words = Encoding.UTF8.GetString(Proc.Text(pid, "cmdline"u8, buffer)).Split('\0', StringSplitOptions.RemoveEmptyEntries);
+        var words = Encoding
+            .UTF8.GetString(Proc.Text(pid, "cmdline"u8, buffer))
+            .Split('\0', StringSplitOptions.RemoveEmptyEntries);
         return words is [.., "guard", var file] && watches(file);
     }
 }

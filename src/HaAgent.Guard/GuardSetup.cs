@@ -16,7 +16,10 @@ internal static unsafe partial class GuardSetup
     /// </summary>
     public static void Detach()
     {
-        const int Hangup = 1, Interrupt = 2, Terminate = 15, FileTooLarge = 25;
+        const int Hangup = 1,
+            Interrupt = 2,
+            Terminate = 15,
+            FileTooLarge = 25;
         const nint Ignore = 1;
         _ = SetSession();
         _ = SetHandler(Hangup, Ignore);
@@ -49,7 +52,9 @@ internal static unsafe partial class GuardSetup
             var score = File.ReadAllText("/proc/self/oom_score_adj").Trim();
             if (!int.TryParse(score, CultureInfo.InvariantCulture, out var adjusted) || adjusted > -900)
             {
-                notices.Add($"the kernel may end it when memory runs out (oom_score_adj {score}): set OOMScoreAdjust=-900 in the unit");
+                notices.Add(
+                    $"the kernel may end it when memory runs out (oom_score_adj {score}): set OOMScoreAdjust=-900 in the unit"
+                );
             }
         }
 

@@ -9,5 +9,6 @@ public static class GuardTimes
     /// <summary>
     /// The guard waits no longer than this until the postmaster has stopped. Then it forks no more, and every process has got its SIGKILL.
     /// </summary>
-    public static readonly TimeSpan LongestBeforeKill = ServerProcesses.MostPasses * TimeSpan.FromMilliseconds(ServerProcesses.PauseMs);
+    public static readonly TimeSpan LongestBeforeKill =
+        ServerProcesses.MostPasses * TimeSpan.FromMilliseconds(ServerProcesses.PauseMs);
 }

@@ -33,9 +33,7 @@ internal sealed unsafe partial class KnockListener : IDisposable
         {
             const int Size = 512;
             var events = stackalloc byte[Size];
-            while (Read(Descriptor, events, Size) > 0)
-            {
-            }
+            while (Read(Descriptor, events, Size) > 0) { }
         }
     }
 

@@ -28,13 +28,15 @@ public static partial class OwnFile
     /// Whether this is a hard link, or a symbolic link or FIFO whose owner is not root, this user or the owner of its
     /// directory.
     /// </summary>
-    public static bool IsUntrustedLink(string path) => Stat(path) switch
-    {
-        null => false,
-        { IsRegular: true } file => file.Links > 1,
-        { } other => other.Owner != Root && other.Owner != EffectiveUser()
-            && other.Owner != Stat(Path.GetDirectoryName(Path.GetFullPath(path)) + "/.")?.Owner,
-    };
+    public static bool IsUntrustedLink(string path) =>
+        Stat(path) switch
+        {
+            null => false,
+            { IsRegular: true } file => file.Links > 1,
+            { } other => other.Owner != Root
+                && other.Owner != EffectiveUser()
+                && other.Owner != Stat(Path.GetDirectoryName(Path.GetFullPath(path)) + "/.")?.Owner,
+        };
 
     /// <summary>Creates an empty file with mode 0600 if the path is free. Afterwards <see cref="Is"/> holds.</summary>
     /// <exception cref="IOException">Something else is at the path, or the file cannot be created.</exception>

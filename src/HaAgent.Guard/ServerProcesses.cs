@@ -21,7 +21,6 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     /// <summary>A process that has got SIGKILL and is still there after this and all shorter pauses is not waited for any more.</summary>
     private const int LongestPauseMs = 128;
 
-
     private const int MostMembers = 8192;
     private const int ListRoom = 64 * 1024;
     private const int LinkRoom = 4096;
@@ -38,9 +37,7 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     /// <param name="directories">The data directory's paths as the kernel may write them: canonical ones.</param>
     /// <exception cref="IOException"><c>/proc</c> cannot be opened.</exception>
     public ServerProcesses(params IEnumerable<string> directories)
-        : this([.. directories.Select(Encoding.UTF8.GetBytes)])
-    {
-    }
+        : this([.. directories.Select(Encoding.UTF8.GetBytes)]) { }
 
     /// <param name="directories">Likewise, as bytes.</param>
     /// <param name="mayKill">
@@ -66,7 +63,7 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     {
         var count = 0;
         _ = Seek(_proc, 0, 0);
-        for (long length; (length = Syscall(GetDirectoryEntries, _proc, _list, ListRoom)) > 0;)
+        for (long length; (length = Syscall(GetDirectoryEntries, _proc, _list, ListRoom)) > 0; )
         {
             // struct linux_dirent64: inode 8, offset 8, length of the record 2, type 1, name, 0.
             for (var at = 0; at < length; at += *(ushort*)(_list + at + 16))
@@ -171,7 +168,9 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         var held = PidFd.Open(self);
         if (held < 0 || !PidFd.Send(held, 0))
         {
-            throw new IOException($"pidfd_open is refused ({Marshal.GetLastPInvokeErrorMessage()}): the guard could end nothing");
+            throw new IOException(
+                $"pidfd_open is refused ({Marshal.GetLastPInvokeErrorMessage()}): the guard could end nothing"
+            );
         }
 
         _ = Close(held);

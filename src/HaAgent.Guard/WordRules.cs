@@ -23,12 +23,13 @@ public static class WordRules
     public const long Disarmed = 0;
     public const long Fired = -1;
 
-    public static WordState StateOf(long word) => word switch
-    {
-        Disarmed => WordState.Disarmed,
-        > 0 => WordState.Armed,
-        _ => WordState.Fired,
-    };
+    public static WordState StateOf(long word) =>
+        word switch
+        {
+            Disarmed => WordState.Disarmed,
+            > 0 => WordState.Armed,
+            _ => WordState.Fired,
+        };
 
     /// <summary>For the agent: sets a new deadline, or <see cref="Disarmed"/>.</summary>
     /// <returns>False when the guard has fired: nothing was written.</returns>
@@ -50,7 +51,8 @@ public static class WordRules
     }
 
     /// <summary>For the guard: the deadline has come. False when it was changed in the meantime.</summary>
-    public static bool TryFire(ref long word, long deadline) => Interlocked.CompareExchange(ref word, Fired, deadline) == deadline;
+    public static bool TryFire(ref long word, long deadline) =>
+        Interlocked.CompareExchange(ref word, Fired, deadline) == deadline;
 
     /// <summary>After a firing, once no process of the server is left.</summary>
     public static void Reset(ref long word) => Interlocked.CompareExchange(ref word, Disarmed, Fired);

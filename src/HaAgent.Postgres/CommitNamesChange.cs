@@ -20,16 +20,18 @@ internal sealed class CommitNamesChange(ServerContext context, Observer observer
     public async Task<StepResult> RunAsync(string names, CancellationToken stop)
     {
         string? overridden = null;
-        var result = await Steps.RunAsync(context, "changing " + CommitNamesSetting.Parameter, isRoutine: true, async () =>
-        {
-            if (!context.CommitNames.Put(names, context.Files.ConfPath(context.Configuration)))
+        var result = await Steps
+            .RunAsync(context, "changing " + CommitNamesSetting.Parameter, isRoutine: true, async () =>
             {
-                return "the server's configuration file was not written by the agent yet";
-            }
+                if (!context.CommitNames.Put(names, context.Files.ConfPath(context.Configuration)))
+                {
+                    return "the server's configuration file was not written by the agent yet";
+                }
 
-            overridden = Overridden(names);
-            return overridden is null ? await ReloadAsync(names, stop).ConfigureAwait(false) : null;
-        }).ConfigureAwait(false);
+                overridden = Overridden(names);
+                return overridden is null ? await ReloadAsync(names, stop).ConfigureAwait(false) : null;
+            })
+            .ConfigureAwait(false);
         return overridden is null ? result : StepResult.Failed(overridden, result.Took);
     }
 
@@ -48,7 +50,8 @@ internal sealed class CommitNamesChange(ServerContext context, Observer observer
             return null;
         }
 
-        var problem = $"{CommitNamesSetting.Parameter} = '{other}' was set by ALTER SYSTEM and overrides what synchronous_mode needs. To remove it: "
+        var problem =
+            $"{CommitNamesSetting.Parameter} = '{other}' was set by ALTER SYSTEM and overrides what synchronous_mode needs. To remove it: "
             + $"ALTER SYSTEM RESET {CommitNamesSetting.Parameter}";
         context.Warn(problem);
         return problem;

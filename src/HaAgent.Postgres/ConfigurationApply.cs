@@ -38,15 +38,19 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
         SqlSession? session = null;
         try
         {
-            (session, var catalog, var silence) = context.Postmaster.Process is ServerProcess.Running && !plan.Starting
-                ? await AskAsync(stop).ConfigureAwait(false)
-                : (null, null, "");
-            var files = await planner.MakeAsync(
-                await context.Binary.AskAsync(stop).ConfigureAwait(false),
-                catalog ?? await knowledge.OfInstalledAsync(stop).ConfigureAwait(false),
-                plan.IsPrimary,
-                follow,
-                stop).ConfigureAwait(false);
+            (session, var catalog, var silence) =
+                context.Postmaster.Process is ServerProcess.Running && !plan.Starting
+                    ? await AskAsync(stop).ConfigureAwait(false)
+                    : (null, null, "");
+            var files = await planner
+                .MakeAsync(
+                    await context.Binary.AskAsync(stop).ConfigureAwait(false),
+                    catalog ?? await knowledge.OfInstalledAsync(stop).ConfigureAwait(false),
+                    plan.IsPrimary,
+                    follow,
+                    stop
+                )
+                .ConfigureAwait(false);
             owed = Write(files) || plan.Force;
             if (!HasPostmaster())
             {
@@ -102,7 +106,9 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
     }
 
     /// <summary>A session and the server's parameters, or the reason why there are none. The files are written in either case.</summary>
-    private async Task<(SqlSession? Session, ParameterCatalog? Catalog, string Silence)> AskAsync(CancellationToken stop)
+    private async Task<(SqlSession? Session, ParameterCatalog? Catalog, string Silence)> AskAsync(
+        CancellationToken stop
+    )
     {
         SqlSession? session = null;
         string silence;

@@ -27,7 +27,9 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         {
             if (_before.TryGetValue(name, out var old) && old != value)
             {
-                var (from, to) = Array.Exists(NotShown, part => name.Contains(part, StringComparison.Ordinal)) ? ("...", "...") : (old, value);
+                var (from, to) = Array.Exists(NotShown, part => name.Contains(part, StringComparison.Ordinal))
+                    ? ("...", "...")
+                    : (old, value);
                 PgLog.ParameterChanged(context.Log, name, from, to);
             }
         }
@@ -89,11 +91,19 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
             if (context.IsNews($"{name} {old} {next}"))
             {
                 PgLog.ParameterWaits(
-                    context.Log, name, SecretMask.Parameter(name, old), SecretMask.Parameter(name, next));
+                    context.Log,
+                    name,
+                    SecretMask.Parameter(name, old),
+                    SecretMask.Parameter(name, next)
+                );
             }
         }
 
-        if (byOthers.Count > 0 && string.Join(", ", byOthers) is var names && context.IsNews($"{names} changed by others"))
+        if (
+            byOthers.Count > 0
+            && string.Join(", ", byOthers) is var names
+            && context.IsNews($"{names} changed by others")
+        )
         {
             PgLog.ChangedByOthers(context.Log, names);
         }
@@ -119,14 +129,18 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         var wrong = lines.FindAll(row => row[2] is true);
         foreach (var row in wrong)
         {
-            context.Warn($"pg_hba.conf line {row[0]}: {row[1]}. PostgreSQL takes no rule of the file and goes on with those before it: "
-                + "correct postgresql.pg_hba");
+            context.Warn(
+                $"pg_hba.conf line {row[0]}: {row[1]}. PostgreSQL takes no rule of the file and goes on with those before it: "
+                    + "correct postgresql.pg_hba"
+            );
         }
 
         if (lines.Count == 0)
         {
-            context.Warn("pg_hba.conf holds no rule. PostgreSQL does not take such a file and goes on with the rules before it: "
-                + "correct postgresql.pg_hba");
+            context.Warn(
+                "pg_hba.conf holds no rule. PostgreSQL does not take such a file and goes on with the rules before it: "
+                    + "correct postgresql.pg_hba"
+            );
         }
 
         return lines.Count > 0 && wrong.Count == 0;
@@ -137,10 +151,15 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         foreach (var row in files)
         {
             // Without a file, the entry is about a removed setting that needs a restart, for example after a promotion the end of recovery.
-            if (row is [var name, _, string error, string file, var line, _] && !(name is string known && waiting.Contains(known)))
+            if (
+                row is [var name, _, string error, string file, var line, _]
+                && !(name is string known && waiting.Contains(known))
+            )
             {
-                context.Warn($"{file} line {line}: PostgreSQL does not take {name ?? "this"} ({error}). A server with it there may not start: "
-                    + "correct it (ALTER SYSTEM RESET, for postgresql.auto.conf) and reload");
+                context.Warn(
+                    $"{file} line {line}: PostgreSQL does not take {name ?? "this"} ({error}). A server with it there may not start: "
+                        + "correct it (ALTER SYSTEM RESET, for postgresql.auto.conf) and reload"
+                );
             }
         }
     }
@@ -148,6 +167,9 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
     private async Task<Dictionary<string, string>> SettingsAsync()
     {
         var rows = await session.QueryAsync(PostgresQueries.Settings).ConfigureAwait(false);
-        return rows.ToDictionary(row => (string)row[0]!, row => ParameterValue.ForPeople((string?)row[1] ?? "", (string?)row[2]));
+        return rows.ToDictionary(
+            row => (string)row[0]!,
+            row => ParameterValue.ForPeople((string?)row[1] ?? "", (string?)row[2])
+        );
     }
 }

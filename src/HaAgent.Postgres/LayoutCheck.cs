@@ -18,18 +18,26 @@ internal static class LayoutCheck
     /// <returns>Null when there is no problem, or when a server runs already, because that needs its agent.</returns>
     public static string? Find(PostgresOptions options, JsonObject dynamicConfig, string debian = Debian)
     {
-        if (ProcScan.MembersOf([options.DataDirectory, UnixFile.Canonical(options.DataDirectory) ?? options.DataDirectory]).Count > 0)
+        if (
+            ProcScan
+                .MembersOf([options.DataDirectory, UnixFile.Canonical(options.DataDirectory) ?? options.DataDirectory])
+                .Count > 0
+        )
         {
             return null;
         }
 
-        var (layout, configuration) = (new ServerLayout(options), PostgresEffectiveConfiguration.Build(options, dynamicConfig));
+        var (layout, configuration) = (
+            new ServerLayout(options),
+            PostgresEffectiveConfiguration.Build(options, dynamicConfig)
+        );
         if (!File.Exists(Path.Combine(options.DataDirectory, "PG_VERSION")))
         {
             return layout.ObjectionToCreation(configuration);
         }
 
-        return layout.Objection(configuration) ?? (File.Exists(layout.OperatorsFile(configuration)) ? null : Elsewhere(options, debian));
+        return layout.Objection(configuration)
+            ?? (File.Exists(layout.OperatorsFile(configuration)) ? null : Elsewhere(options, debian));
     }
 
     /// <summary>What <see cref="Find"/> has found, with the setting that is to blame. The text begins with it, or with the file that is to blame.</summary>
@@ -50,9 +58,15 @@ internal static class LayoutCheck
     {
         var readable = new EnumerationOptions { IgnoreInaccessible = true };
         var folders = Directory.Exists(debian)
-            ? Directory.EnumerateDirectories(debian, "*", readable).SelectMany(version => Directory.EnumerateDirectories(version, "*", readable))
+            ? Directory
+                .EnumerateDirectories(debian, "*", readable)
+                .SelectMany(version => Directory.EnumerateDirectories(version, "*", readable))
             : [];
-        return folders.FirstOrDefault(folder => DataDirectoryOf(folder) is { } place && ServerLayout.IsSame(place, options.DataDirectory)) is { } found
+        return
+            folders.FirstOrDefault(folder =>
+                DataDirectoryOf(folder) is { } place && ServerLayout.IsSame(place, options.DataDirectory)
+            )
+                is { } found
             ? $"postgresql.config_dir = '{options.ConfigDirectory}': holds no configuration of PostgreSQL. That of '{options.DataDirectory}' is in "
                 + $"{found}: set postgresql.config_dir to it"
             : null;

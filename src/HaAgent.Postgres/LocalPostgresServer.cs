@@ -69,7 +69,9 @@ public sealed class LocalPostgresServer : IPostgresServer
     {
         try
         {
-            return await Task.Run(() => File.Exists(_context.Options.PostmasterLog)).WaitAsync(TimeSpan.FromSeconds(1), _context.Clock).ConfigureAwait(false);
+            return await Task.Run(() => File.Exists(_context.Options.PostmasterLog))
+                .WaitAsync(TimeSpan.FromSeconds(1), _context.Clock)
+                .ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -93,7 +95,12 @@ public sealed class LocalPostgresServer : IPostgresServer
     /// <param name="dynamicConfig">The dynamic configuration known so far; empty if none.</param>
     /// <param name="postmasterLog">Of the postmaster's coming and going; null: the other one.</param>
     public static async Task<LocalPostgresServer> OpenAsync(
-        PostgresOptions options, JsonObject dynamicConfig, TimeProvider clock, ILogger log, ILogger? postmasterLog = null)
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        ILogger log,
+        ILogger? postmasterLog = null
+    )
     {
         var server = new LocalPostgresServer(new(options, dynamicConfig, clock, log, postmasterLog ?? log));
         foreach (var tool in await OrphanedTools.EndAsync(options.DataDirectory, clock).ConfigureAwait(false))
@@ -134,13 +141,16 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop) =>
         JobAsync(() => _start.RunAsync(plan, notAfter, timeout, stop));
 
-    public bool Signal(StopMode mode) => _context.Postmaster.Signal(mode switch
-    {
-        StopMode.Smart => PidFd.SigTerm,
-        StopMode.Fast => PidFd.SigInt,
-        StopMode.Immediate => PidFd.SigQuit,
-        _ => throw new System.Diagnostics.UnreachableException(),
-    });
+    public bool Signal(StopMode mode) =>
+        _context.Postmaster.Signal(
+            mode switch
+            {
+                StopMode.Smart => PidFd.SigTerm,
+                StopMode.Fast => PidFd.SigInt,
+                StopMode.Immediate => PidFd.SigQuit,
+                _ => throw new System.Diagnostics.UnreachableException(),
+            }
+        );
 
     public void Kill()
     {
@@ -154,13 +164,16 @@ public sealed class LocalPostgresServer : IPostgresServer
         Task.Run(() => _waits.ForNoClientsAsync(notAfter, stop), CancellationToken.None);
 
     public Task<bool> WaitForControlStateAsync(
-        ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop) =>
-        Task.Run(() => _waits.ForControlStateAsync(states, notAfter, stop), CancellationToken.None);
+        ImmutableArray<ControlState> states,
+        Instant notAfter,
+        CancellationToken stop
+    ) => Task.Run(() => _waits.ForControlStateAsync(states, notAfter, stop), CancellationToken.None);
 
     public Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop) =>
         Task.Run(() => _waits.WhatKeepsAStopAsync(notAfter), stop);
 
-    public Task EndHungWalSendersAsync(CancellationToken stop) => Task.Run(() => _waits.EndHungWalSendersAsync(stop), stop);
+    public Task EndHungWalSendersAsync(CancellationToken stop) =>
+        Task.Run(() => _waits.EndHungWalSendersAsync(stop), stop);
 
     public Task<ControlFacts?> ReadControlAsync(CancellationToken stop) =>
         Task.Run(() => _context.ControlData.FactsAsync(stop), CancellationToken.None);
@@ -180,11 +193,29 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop) =>
         JobAsync(() => _commands.CheckpointAsync(timeout, stop));
 
-    public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) => JobAsync(async () => await _replica.CloneAsync(
-        plan.Source is { } source ? plan with { Source = await _remote.FindAsync(source, stop).ConfigureAwait(false) } : plan, stop).ConfigureAwait(false));
+    public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) =>
+        JobAsync(async () =>
+            await _replica
+                .CloneAsync(
+                    plan.Source is { } source
+                        ? plan with
+                        {
+                            Source = await _remote.FindAsync(source, stop).ConfigureAwait(false),
+                        }
+                        : plan,
+                    stop
+                )
+                .ConfigureAwait(false)
+        );
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) =>
-        Task.Run(async () => await _divergence.CompareAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop).ConfigureAwait(false), CancellationToken.None);
+        Task.Run(
+            async () =>
+                await _divergence
+                    .CompareAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop)
+                    .ConfigureAwait(false),
+            CancellationToken.None
+        );
 
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) =>
         Task.Run(() => new SourceSurveyor(_context, _observer).SurveyAsync(source, stop), CancellationToken.None);
@@ -192,10 +223,15 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
         Task.Run(() => _divergedWal.SaveAsync(facts, stop), CancellationToken.None);
 
-    public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => SeenJobAsync(() => _rewind.PrepareAsync(stop));
+    public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) =>
+        SeenJobAsync(() => _rewind.PrepareAsync(stop));
 
     public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop) =>
-        SeenJobAsync(async () => await _rewind.RunAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop).ConfigureAwait(false));
+        SeenJobAsync(async () =>
+            await _rewind
+                .RunAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop)
+                .ConfigureAwait(false)
+        );
 
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken stop) =>
         SeenJobAsync(() => _removal.DiscardAsync(reason));
@@ -203,26 +239,39 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken stop) =>
         JobAsync(() => _apply.RunAsync(plan, stop));
 
-    public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) => JobAsync(() => _commitNames.RunAsync(names, stop));
+    public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) =>
+        JobAsync(() => _commitNames.RunAsync(names, stop));
 
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
         JobAsync(() => _commands.ChangeSlotsAsync(changes, stop));
 
-    public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) =>
-        Task.Run(() => _slotCopy.AskAsync(leader, own, slots, stop), CancellationToken.None);
+    public Task<LeaderSlots> AskSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => Task.Run(() => _slotCopy.AskAsync(leader, own, slots, stop), CancellationToken.None);
 
     public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
         Task.Run(() => _slotCopy.FetchWalAsync(leader, slot, stop), CancellationToken.None);
 
-    public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) =>
-        JobAsync(() => _slotCopy.CopyAsync(leader, slots, stop));
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => JobAsync(() => _slotCopy.CopyAsync(leader, slots, stop));
 
     public async Task<ByteCount?> RoomForWalAsync(CancellationToken stop)
     {
         try
         {
             var wal = Path.Combine(_context.DataDirectory, "pg_wal");
-            return await _context.Disk.AskAsync(() => new ByteCount(new DriveInfo(UnixFile.Canonical(wal) ?? wal).AvailableFreeSpace), DiskAnswersWithin).ConfigureAwait(false);
+            return await _context
+                .Disk.AskAsync(
+                    () => new ByteCount(new DriveInfo(UnixFile.Canonical(wal) ?? wal).AvailableFreeSpace),
+                    DiskAnswersWithin
+                )
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
         {

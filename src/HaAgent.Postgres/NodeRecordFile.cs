@@ -113,13 +113,15 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
                 new(Text(root.GetProperty("sync_leader"))),
                 root.GetProperty("sync_quorum").GetUInt16(),
                 [.. root.GetProperty("sync_standbys").EnumerateArray().Select(Text)],
-                DcsVersion.Absent),
+                DcsVersion.Absent
+            ),
         };
     }
 
-    private static Timeline TimelineId(JsonElement value) => value.GetUInt32() is <= Timeline.Limit and var id
-        ? new(id)
-        : throw new FormatException("A timeline is out of range.");
+    private static Timeline TimelineId(JsonElement value) =>
+        value.GetUInt32() is <= Timeline.Limit and var id
+            ? new(id)
+            : throw new FormatException("A timeline is out of range.");
 
     private static string Text(JsonElement value) =>
         value.GetString() ?? throw new FormatException("A string is null.");

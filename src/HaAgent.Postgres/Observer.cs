@@ -33,9 +33,13 @@ internal sealed class Observer : IAsyncDisposable
         _context = context;
         _reader = new(context.Options, context.Marker, context.RewindMarker);
         var logins = new LoginComplaint(
-            detail => PgLog.LoginRefused(context.Log, UserName(context.Configuration.Local.Superuser), detail), context.Clock);
+            detail => PgLog.LoginRefused(context.Log, UserName(context.Configuration.Local.Superuser), detail),
+            context.Clock
+        );
         var replication = new LoginComplaint(
-            detail => PgLog.ReplicationRefused(context.Log, UserName(context.Configuration.Local.Replication), detail), context.Clock);
+            detail => PgLog.ReplicationRefused(context.Log, UserName(context.Configuration.Local.Replication), detail),
+            context.Clock
+        );
         var timelines = new ReplicaTimeline(new(context.Connections, context.Clock), replication, context.Clock); // shared, so that both agree
         _heartbeat = new(context.Connections, logins, timelines, context.Clock);
         _answers = new(context.Connections, logins, timelines, context.Clock);
@@ -81,16 +85,20 @@ internal sealed class Observer : IAsyncDisposable
         try
         {
             var left = notAfter - _context.Now;
-            measured = left <= TimeSpan.Zero
-                ? new SqlReading.Unknown("there was no time left to ask")
-                : await reading.WaitAsync(Waiting.Bounded(left), _context.Clock, stop).ConfigureAwait(false);
+            measured =
+                left <= TimeSpan.Zero
+                    ? new SqlReading.Unknown("there was no time left to ask")
+                    : await reading.WaitAsync(Waiting.Bounded(left), _context.Clock, stop).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
             measured = new SqlReading.Unknown("no answer in time");
         }
 
-        return _context.Board.Latest with { Sql = measured };
+        return _context.Board.Latest with
+        {
+            Sql = measured,
+        };
     }
 
     public async ValueTask DisposeAsync()
@@ -122,14 +130,17 @@ internal sealed class Observer : IAsyncDisposable
         _context.Board.Post(before =>
         {
             process = _context.Postmaster.Process; // read it here: of two threads that post, the last one must not post the older state
-            return process == before.Process ? before : before with
-            {
-                Process = process,
-                Directory = WithoutWalEnd(before.Directory),
-                Sql = process is ServerProcess.Running
-                    ? new SqlReading.Unknown("not asked yet")
-                    : new SqlReading.Unknown("PostgreSQL is not running"),
-            };
+            return process == before.Process
+                ? before
+                : before with
+                {
+                    Process = process,
+                    Directory = WithoutWalEnd(before.Directory),
+                    Sql =
+                        process is ServerProcess.Running
+                            ? new SqlReading.Unknown("not asked yet")
+                            : new SqlReading.Unknown("PostgreSQL is not running"),
+                };
         });
         if (process is ServerProcess.Running running)
         {
@@ -193,8 +204,7 @@ internal sealed class Observer : IAsyncDisposable
                     _looking = Task.CompletedTask;
                 }
             }
-        }
-        while (again && !_disposed);
+        } while (again && !_disposed);
     }
 
     private async Task LookOnceAsync()
@@ -207,15 +217,16 @@ internal sealed class Observer : IAsyncDisposable
 
         if (_context.Postmaster.Process is ServerProcess.Running running)
         {
-            var (sql, version) = await _heartbeat.AskAsync(_pidFile, running, _context.Now + HeartbeatWithin)
+            var (sql, version) = await _heartbeat
+                .AskAsync(_pidFile, running, _context.Now + HeartbeatWithin)
                 .ConfigureAwait(false);
             _context.Board.PostSql(sql, version);
         }
         else if (await _context.Binary.AskAsync(CancellationToken.None).ConfigureAwait(false) is { } binary)
         {
-            _context.Board.Post(before => before.IsRunning
-                ? before
-                : before with { ServerVersion = binary.Version.Number });
+            _context.Board.Post(before =>
+                before.IsRunning ? before : before with { ServerVersion = binary.Version.Number }
+            );
         }
 
         await disk.ConfigureAwait(false);
@@ -228,10 +239,17 @@ internal sealed class Observer : IAsyncDisposable
             var process = _context.Postmaster.Process;
 
             // The pid file is read last, so that it shows a server that was started while the WAL was being read.
-            var (canonical, directory, pidFile) = await _context.Disk.AskAsync(
-                () => (UnixFile.Canonical(_context.DataDirectory), ReadDirectory(process),
-                    PostmasterPidFile.TryRead(_context.DataDirectory)),
-                DiskAnswersWithin).ConfigureAwait(false);
+            var (canonical, directory, pidFile) = await _context
+                .Disk.AskAsync(
+                    () =>
+                        (
+                            UnixFile.Canonical(_context.DataDirectory),
+                            ReadDirectory(process),
+                            PostmasterPidFile.TryRead(_context.DataDirectory)
+                        ),
+                    DiskAnswersWithin
+                )
+                .ConfigureAwait(false);
             if (canonical is not null)
             {
                 _context.Postmaster.AlsoKnownAs(canonical);
@@ -239,14 +257,18 @@ internal sealed class Observer : IAsyncDisposable
 
             _pidFile = pidFile;
             _context.Postmaster.Adopt(pidFile);
-            _context.Board.Post(before => before with
-            {
-                Directory = IsUnchanged(process, before) ? directory : WithoutWalEnd(directory),
-            });
+            _context.Board.Post(before =>
+                before with
+                {
+                    Directory = IsUnchanged(process, before) ? directory : WithoutWalEnd(directory),
+                }
+            );
         }
         catch (TimeoutException)
         {
-            PostUnreadable($"the disk of {_context.DataDirectory} has not answered for {DiskAnswersWithin.TotalSeconds:0} s");
+            PostUnreadable(
+                $"the disk of {_context.DataDirectory} has not answered for {DiskAnswersWithin.TotalSeconds:0} s"
+            );
         }
         catch (IOException e)
         {
@@ -262,7 +284,10 @@ internal sealed class Observer : IAsyncDisposable
     {
         var directory = _reader.Read();
         return process is ServerProcess.None && directory is DataDirectory.Initialized stopped
-            ? stopped with { WalEnd = WalEndReader.Read(_context.DataDirectory, stopped.SystemIdentifier) }
+            ? stopped with
+            {
+                WalEnd = WalEndReader.Read(_context.DataDirectory, stopped.SystemIdentifier),
+            }
             : directory;
     }
 
@@ -294,7 +319,9 @@ internal sealed class Observer : IAsyncDisposable
         }
 
         _pace.Begin(_context.Now);
-        var (sql, version) = await _answers.AskAsync(_pidFile, running, _context.Now + AnswerWithin).ConfigureAwait(false);
+        var (sql, version) = await _answers
+            .AskAsync(_pidFile, running, _context.Now + AnswerWithin)
+            .ConfigureAwait(false);
         _context.Board.PostSql(sql, version);
         return sql;
     }

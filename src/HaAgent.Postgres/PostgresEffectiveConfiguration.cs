@@ -16,19 +16,44 @@ namespace HaAgent.Postgres;
 public sealed class PostgresEffectiveConfiguration
 {
     private static readonly string[] ForbiddenBaseBackup =
-        ["pgdata", "format", "wal-method", "xlog-method", "gzip", "version", "dbname", "host", "port", "username",
-            "password"];
+    [
+        "pgdata",
+        "format",
+        "wal-method",
+        "xlog-method",
+        "gzip",
+        "version",
+        "dbname",
+        "host",
+        "port",
+        "username",
+        "password",
+    ];
 
     private static readonly string[] ForbiddenRewind =
     [
-        "target-pgdata", "source-pgdata", "source-server", "write-recovery-conf", "dry-run", "restore-target-wal",
-        "config-file", "no-ensure-shutdown", "version", "help",
+        "target-pgdata",
+        "source-pgdata",
+        "source-server",
+        "write-recovery-conf",
+        "dry-run",
+        "restore-target-wal",
+        "config-file",
+        "no-ensure-shutdown",
+        "version",
+        "help",
     ];
 
     private readonly JsonObject _merged;
     private readonly ImmutableSortedDictionary<string, string> _parameters;
 
-    private PostgresEffectiveConfiguration(PostgresOptions local, JsonObject merged, bool isSynchronous, bool hasLogicalSlots, JsonObject? standbyCluster)
+    private PostgresEffectiveConfiguration(
+        PostgresOptions local,
+        JsonObject merged,
+        bool isSynchronous,
+        bool hasLogicalSlots,
+        JsonObject? standbyCluster
+    )
     {
         HasLogicalSlots = hasLogicalSlots;
         IsSynchronous = isSynchronous;
@@ -38,25 +63,45 @@ public sealed class PostgresEffectiveConfiguration
         var parameters = ReadParameters(merged["parameters"], warnings);
         var standby = ReadMap(standbyCluster);
         RecoveryConf = MoveRecoveryParameters(parameters, ReadMap(merged["recovery_conf"]))
-            .SetItems(standby.Where(pair => pair is { Key: "restore_command" or "archive_cleanup_command", Value.Length: > 0 }));
-        StandbyApplyDelay = standby.GetValueOrDefault("recovery_min_apply_delay") is { Length: > 0 } delay ? delay : null;
-        Controlled = parameters.Where(pair => ControlledParameters.IsControlled(pair.Key))
+            .SetItems(
+                standby.Where(pair =>
+                    pair is { Key: "restore_command" or "archive_cleanup_command", Value.Length: > 0 }
+                )
+            );
+        StandbyApplyDelay = standby.GetValueOrDefault("recovery_min_apply_delay") is { Length: > 0 } delay
+            ? delay
+            : null;
+        Controlled = parameters
+            .Where(pair => ControlledParameters.IsControlled(pair.Key))
             .ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
         _parameters = parameters.ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
         WarnOfSockets(warnings);
         foreach (var role in (string[])["primary", "replica", "standby_leader"])
         {
-            warnings.AddRange(ReadMap(merged["parameters_" + role]).Keys.Where(ControlledParameters.IsControlled)
-                .Select(name => $"Role-based config attempted to override protected parameter '{name}', ignoring"));
+            warnings.AddRange(
+                ReadMap(merged["parameters_" + role])
+                    .Keys.Where(ControlledParameters.IsControlled)
+                    .Select(name => $"Role-based config attempted to override protected parameter '{name}', ignoring")
+            );
         }
 
         BaseBackupArguments =
-            [.. OptionList.Read(merged["basebackup"], BaseBackupObjection, Refuse("postgresql.basebackup"))];
-        RewindArguments = [.. OptionList.Read(
-            merged["rewind"],
-            (name, _) => ForbiddenRewind.Contains(name) ? "is set by the agent itself" : null,
-            Refuse("postgresql.rewind"))];
-        ReplicaMethods = ReplicaMethod.Read(merged, mistake => warnings.Add($"{mistake.Message} This method is left out"), standbyCluster);
+        [
+            .. OptionList.Read(merged["basebackup"], BaseBackupObjection, Refuse("postgresql.basebackup")),
+        ];
+        RewindArguments =
+        [
+            .. OptionList.Read(
+                merged["rewind"],
+                (name, _) => ForbiddenRewind.Contains(name) ? "is set by the agent itself" : null,
+                Refuse("postgresql.rewind")
+            ),
+        ];
+        ReplicaMethods = ReplicaMethod.Read(
+            merged,
+            mistake => warnings.Add($"{mistake.Message} This method is left out"),
+            standbyCluster
+        );
         Warnings = [.. warnings];
 
         Action<string, string> Refuse(string setting) =>
@@ -113,8 +158,8 @@ public sealed class PostgresEffectiveConfiguration
 
     public TimeSpan PgCtlTimeout =>
         ValueParsers.Integer(_merged["pg_ctl_timeout"], "s") is { } seconds and > 0 and < 1_000_000
-        ? TimeSpan.FromSeconds(seconds)
-        : TimeSpan.FromSeconds(60);
+            ? TimeSpan.FromSeconds(seconds)
+            : TimeSpan.FromSeconds(60);
 
     /// <summary>How others reach this server, as the member key publishes it.</summary>
     public string ConnUrl => Url(Local.ConnectAddress);
@@ -126,7 +171,13 @@ public sealed class PostgresEffectiveConfiguration
     {
         ArgumentNullException.ThrowIfNull(local);
         ArgumentNullException.ThrowIfNull(dynamicConfig);
-        return new(local, EffectivePostgresql.Merge(dynamicConfig, local.Section), SyncSettings.Read(dynamicConfig).IsOn, PermanentSlot.IsAnyLogical(dynamicConfig), StandbyCluster.In(dynamicConfig));
+        return new(
+            local,
+            EffectivePostgresql.Merge(dynamicConfig, local.Section),
+            SyncSettings.Read(dynamicConfig).IsOn,
+            PermanentSlot.IsAnyLogical(dynamicConfig),
+            StandbyCluster.In(dynamicConfig)
+        );
     }
 
     /// <summary>
@@ -138,8 +189,11 @@ public sealed class PostgresEffectiveConfiguration
         var result = _parameters;
         foreach (var (name, value) in ReadMap(_merged["parameters_" + Suffix(isPrimary, leadsStandbyCluster)]))
         {
-            if (!ControlledParameters.IsControlled(name) && !RecoveryParameters.Contains(name)
-                && ControlledParameters.SettingInPlaceOf(name) is null)
+            if (
+                !ControlledParameters.IsControlled(name)
+                && !RecoveryParameters.Contains(name)
+                && ControlledParameters.SettingInPlaceOf(name) is null
+            )
             {
                 result = result.SetItem(name, value);
             }
@@ -150,15 +204,19 @@ public sealed class PostgresEffectiveConfiguration
             result = result.SetItem("hot_standby_feedback", "on");
         }
 
-        return result.TryGetValue(SocketDirectories.Parameter, out var sockets) && SocketDirectories.Outside(sockets, Local) is { } outside
+        return
+            result.TryGetValue(SocketDirectories.Parameter, out var sockets)
+            && SocketDirectories.Outside(sockets, Local) is { } outside
             ? result.SetItem(SocketDirectories.Parameter, outside)
             : result;
     }
 
     /// <summary>The whole content of <c>pg_hba.conf</c>; null: leave the file alone.</summary>
-    public List<string>? HbaLines(bool isPrimary, bool leadsStandbyCluster = false) => Lines("pg_hba", Suffix(isPrimary, leadsStandbyCluster));
+    public List<string>? HbaLines(bool isPrimary, bool leadsStandbyCluster = false) =>
+        Lines("pg_hba", Suffix(isPrimary, leadsStandbyCluster));
 
-    public List<string>? IdentLines(bool isPrimary, bool leadsStandbyCluster = false) => Lines("pg_ident", Suffix(isPrimary, leadsStandbyCluster));
+    public List<string>? IdentLines(bool isPrimary, bool leadsStandbyCluster = false) =>
+        Lines("pg_ident", Suffix(isPrimary, leadsStandbyCluster));
 
     /// <summary>
     /// The program of this name: under <c>bin_dir</c>, else found along <c>$PATH</c>; the bare name when it is not
@@ -174,8 +232,12 @@ public sealed class PostgresEffectiveConfiguration
             return Path.Combine(BinDirectory, file);
         }
 
-        foreach (var directory in (Environment.GetEnvironmentVariable("PATH") ?? "").Split(
-            ':', StringSplitOptions.RemoveEmptyEntries))
+        foreach (
+            var directory in (Environment.GetEnvironmentVariable("PATH") ?? "").Split(
+                ':',
+                StringSplitOptions.RemoveEmptyEntries
+            )
+        )
         {
             var path = Path.Combine(directory, file);
             if (UnixFile.IsExecutable(path))
@@ -189,11 +251,16 @@ public sealed class PostgresEffectiveConfiguration
 
     private void WarnOfSockets(List<string> warnings)
     {
-        if (_parameters.TryGetValue(SocketDirectories.Parameter, out var sockets) && SocketDirectories.Outside(sockets, Local) is { } outside)
+        if (
+            _parameters.TryGetValue(SocketDirectories.Parameter, out var sockets)
+            && SocketDirectories.Outside(sockets, Local) is { } outside
+        )
         {
             var folders = SocketDirectories.Split(outside).Select(item => Path.GetFullPath(item, Local.DataDirectory));
-            warnings.Add($"postgresql.parameters.{SocketDirectories.Parameter} = '{sockets}' is in the data directory, and pg_rewind cannot copy "
-                + $"from a server that has its socket there. The socket is in {string.Join(", ", folders)} instead");
+            warnings.Add(
+                $"postgresql.parameters.{SocketDirectories.Parameter} = '{sockets}' is in the data directory, and pg_rewind cannot copy "
+                    + $"from a server that has its socket there. The socket is in {string.Join(", ", folders)} instead"
+            );
         }
     }
 
@@ -201,7 +268,9 @@ public sealed class PostgresEffectiveConfiguration
     {
         var host = address.Host.Contains(':', StringComparison.Ordinal) ? $"[{address.Host}]" : address.Host;
         return string.Create(
-            CultureInfo.InvariantCulture, $"postgres://{host}:{address.Port}/{Uri.EscapeDataString(Database)}");
+            CultureInfo.InvariantCulture,
+            $"postgres://{host}:{address.Port}/{Uri.EscapeDataString(Database)}"
+        );
     }
 
     /// <summary>The configured parameters over the defaults, below those that the agent alone may set.</summary>
@@ -243,7 +312,9 @@ public sealed class PostgresEffectiveConfiguration
 
     /// <summary>Recovery settings among the parameters replace the map that is meant for them.</summary>
     private static ImmutableSortedDictionary<string, string> MoveRecoveryParameters(
-        SortedDictionary<string, string> parameters, IReadOnlyDictionary<string, string> recoveryConf)
+        SortedDictionary<string, string> parameters,
+        IReadOnlyDictionary<string, string> recoveryConf
+    )
     {
         var moved = parameters.Where(pair => RecoveryParameters.Contains(pair.Key)).ToList();
         foreach (var (name, _) in moved)
@@ -251,8 +322,9 @@ public sealed class PostgresEffectiveConfiguration
             parameters.Remove(name);
         }
 
-        return (moved.Count > 0 ? (IEnumerable<KeyValuePair<string, string>>)moved : recoveryConf)
-            .ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
+        return (
+            moved.Count > 0 ? (IEnumerable<KeyValuePair<string, string>>)moved : recoveryConf
+        ).ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
     }
 
     /// <summary>Parameters as PostgreSQL reads them, by name.</summary>
@@ -277,7 +349,9 @@ public sealed class PostgresEffectiveConfiguration
         : null;
 
     private static string Suffix(bool isPrimary, bool leadsStandbyCluster) =>
-        isPrimary ? "primary" : leadsStandbyCluster ? "standby_leader" : "replica";
+        isPrimary ? "primary"
+        : leadsStandbyCluster ? "standby_leader"
+        : "replica";
 
     private List<string>? Lines(string key, string role) =>
         ConfigLines.Read(_merged[$"{key}_{role}"]) ?? ConfigLines.Read(_merged[key]);

@@ -69,9 +69,10 @@ public sealed class PostgresOptions
     public string? RunDirectory { get; init; }
 
     /// <summary>Output of the postmaster until its own logging takes over.</summary>
-    public string PostmasterLog => RunDirectory is { } run && !CanHoldNeighbours
-        ? Path.Combine(run, "haagent-postmaster.log")
-        : DataDirectory + ".haagent-postmaster.log";
+    public string PostmasterLog =>
+        RunDirectory is { } run && !CanHoldNeighbours
+            ? Path.Combine(run, "haagent-postmaster.log")
+            : DataDirectory + ".haagent-postmaster.log";
 
     /// <summary>Where, and within which limits, WAL is saved before a rewind discards it.</summary>
     internal DivergedWalOptions DivergedWal { get; init; } = DivergedWalOptions.Default;
@@ -86,26 +87,38 @@ public sealed class PostgresOptions
     /// Files can be created in the folder above the data directory. This is false for a mount point directly below a folder of root. If the
     /// folder is missing, it will be created, and then files can be created in it.
     /// </summary>
-    internal bool CanHoldNeighbours => UnixFile.IsWritable(UnixFile.NearestFolder(Path.GetDirectoryName(DataDirectory)!));
+    internal bool CanHoldNeighbours =>
+        UnixFile.IsWritable(UnixFile.NearestFolder(Path.GetDirectoryName(DataDirectory)!));
 
     /// <param name="localConfiguration">The whole tree of the file and the environment.</param>
     /// <exception cref="ConfigurationException">A setting is missing, malformed or not supported.</exception>
     public static PostgresOptions Read(
-        JsonObject localConfiguration, string scope, string name, string? runDirectory = null)
+        JsonObject localConfiguration,
+        string scope,
+        string name,
+        string? runDirectory = null
+    )
     {
         ArgumentNullException.ThrowIfNull(localConfiguration);
         if (localConfiguration["postgresql"] is not JsonObject section)
         {
             throw new ConfigurationException(
-                "postgresql", null, "is missing. Describe the local PostgreSQL server there.");
+                "postgresql",
+                null,
+                "is missing. Describe the local PostgreSQL server there."
+            );
         }
 
         var (addresses, port) = ReadListen(section);
         var firstHost = addresses.Split(',')[0];
         var authentication = section["authentication"] as JsonObject;
         var superuser = UserCredentials.Read(authentication?["superuser"], "postgresql.authentication.superuser");
-        var dataDirectory = ReadPath(section, "data_dir") ?? throw new ConfigurationException(
-            "postgresql.data_dir", null, "is missing. Give the directory of the database cluster.");
+        var dataDirectory = ReadPath(section, "data_dir")
+            ?? throw new ConfigurationException(
+                "postgresql.data_dir",
+                null,
+                "is missing. Give the directory of the database cluster."
+            );
         var bootstrap = localConfiguration["bootstrap"] as JsonObject;
         _ = ReplicaMethod.Read(section, mistake => throw mistake);
         return new(section)
@@ -138,27 +151,28 @@ public sealed class PostgresOptions
     /// Names, addresses and paths do not change, because the running server, its member record and its lock depend on them. Settings that are
     /// only for a new cluster do not change either.
     /// </remarks>
-    internal PostgresOptions With(PostgresOptions reloaded) => new(reloaded.Section, _socketsBeside)
-    {
-        Scope = Scope,
-        Name = Name,
-        ListenAddresses = ListenAddresses,
-        Port = Port,
-        ConnectAddress = ConnectAddress,
-        ProxyAddress = ProxyAddress,
-        DataDirectory = DataDirectory,
-        ConfigDirectory = ConfigDirectory,
-        PassFile = PassFile,
-        Superuser = reloaded.Superuser,
-        Replication = reloaded.Replication,
-        Rewind = reloaded.Rewind,
-        InitDbArguments = InitDbArguments,
-        BootstrapMethod = BootstrapMethod,
-        PostBootstrap = PostBootstrap,
-        BootstrapHba = BootstrapHba,
-        RunDirectory = RunDirectory,
-        DivergedWal = reloaded.DivergedWal,
-    };
+    internal PostgresOptions With(PostgresOptions reloaded) =>
+        new(reloaded.Section, _socketsBeside)
+        {
+            Scope = Scope,
+            Name = Name,
+            ListenAddresses = ListenAddresses,
+            Port = Port,
+            ConnectAddress = ConnectAddress,
+            ProxyAddress = ProxyAddress,
+            DataDirectory = DataDirectory,
+            ConfigDirectory = ConfigDirectory,
+            PassFile = PassFile,
+            Superuser = reloaded.Superuser,
+            Replication = reloaded.Replication,
+            Rewind = reloaded.Rewind,
+            InitDbArguments = InitDbArguments,
+            BootstrapMethod = BootstrapMethod,
+            PostBootstrap = PostBootstrap,
+            BootstrapHba = BootstrapHba,
+            RunDirectory = RunDirectory,
+            DivergedWal = reloaded.DivergedWal,
+        };
 
     private static (string Addresses, int Port) ReadListen(JsonObject section)
     {
@@ -168,7 +182,10 @@ public sealed class PostgresOptions
         if (string.IsNullOrWhiteSpace(text))
         {
             throw new ConfigurationException(
-                Setting, null, "is missing. Give host:port, for example 10.0.0.1:5432 or *:5432.");
+                Setting,
+                null,
+                "is missing. Give host:port, for example 10.0.0.1:5432 or *:5432."
+            );
         }
 
         // Several hosts share one port, which follows the last of them.
@@ -217,8 +234,10 @@ public sealed class PostgresOptions
         if (text.Any(char.IsControl))
         {
             throw new ConfigurationException(
-                $"postgresql.{key}", text,
-                    "holds a line break or another control character, which PostgreSQL's own files cannot hold.");
+                $"postgresql.{key}",
+                text,
+                "holds a line break or another control character, which PostgreSQL's own files cannot hold."
+            );
         }
 
         if (text.StartsWith("~/", StringComparison.Ordinal))
@@ -232,10 +251,12 @@ public sealed class PostgresOptions
     private static string DefaultPassFile() =>
         Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), "pgpass");
 
-    private static List<string> ReadInitDb(JsonObject? bootstrap) => OptionList.Read(
-        bootstrap?["initdb"],
-        (name, _) => ForbiddenInitDb.Contains(name) ? "is set by the agent itself; remove it." : null,
-        (what, reason) => throw new ConfigurationException("bootstrap.initdb", what, reason));
+    private static List<string> ReadInitDb(JsonObject? bootstrap) =>
+        OptionList.Read(
+            bootstrap?["initdb"],
+            (name, _) => ForbiddenInitDb.Contains(name) ? "is set by the agent itself; remove it." : null,
+            (what, reason) => throw new ConfigurationException("bootstrap.initdb", what, reason)
+        );
 
     private static List<string>? ReadCommand(JsonObject? bootstrap, string key)
     {
@@ -252,7 +273,10 @@ public sealed class PostgresOptions
         catch (FormatException e)
         {
             throw new ConfigurationException(
-                $"bootstrap.{key}", "(a command)", $"cannot be split into words: {e.Message}.");
+                $"bootstrap.{key}",
+                "(a command)",
+                $"cannot be split into words: {e.Message}."
+            );
         }
     }
 }

@@ -20,13 +20,21 @@ public static class PostgresPreflight
     /// <summary>All mistakes found, each naming its setting, value and remedy; empty when there is none.</summary>
     /// <param name="dynamicConfig">As far as known: it may name <c>bin_dir</c>.</param>
     public static async Task<IReadOnlyList<ConfigurationException>> CheckAsync(
-        PostgresOptions options, JsonObject dynamicConfig, TimeProvider clock, CancellationToken stop)
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        CancellationToken stop
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         var problems = new List<ConfigurationException>();
         if (UnixFile.CurrentUser == 0)
         {
-            problems.Add(new("The agent runs as root, which PostgreSQL refuses: run it as the user that owns the data directory, usually postgres."));
+            problems.Add(
+                new(
+                    "The agent runs as root, which PostgreSQL refuses: run it as the user that owns the data directory, usually postgres."
+                )
+            );
             return problems; // root may do everything, so checks of permissions would mean nothing
         }
 
@@ -58,8 +66,13 @@ public static class PostgresPreflight
             var above = UnixFile.NearestFolder(Path.GetDirectoryName(path)!); // absolute, so it has one
             if (!UnixFile.IsWritable(above))
             {
-                problems.Add(new(Setting, path,
-                    $"does not exist and cannot be created: {above} is not writable for this user. Create the data directory, empty, and give it to the user."));
+                problems.Add(
+                    new(
+                        Setting,
+                        path,
+                        $"does not exist and cannot be created: {above} is not writable for this user. Create the data directory, empty, and give it to the user."
+                    )
+                );
             }
 
             return;
@@ -73,14 +86,26 @@ public static class PostgresPreflight
         }
         else if (owner != UnixFile.CurrentUser)
         {
-            problems.Add(new(Setting, path, string.Create(
-                CultureInfo.InvariantCulture,
-                $"belongs to user id {owner}, but the agent runs as user id {UnixFile.CurrentUser}. Change the owner, or run the agent as that user.")));
+            problems.Add(
+                new(
+                    Setting,
+                    path,
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"belongs to user id {owner}, but the agent runs as user id {UnixFile.CurrentUser}. Change the owner, or run the agent as that user."
+                    )
+                )
+            );
         }
         else if ((mode & Others) != 0 && File.Exists(Path.Combine(path, "PG_VERSION")))
         {
-            problems.Add(new(Setting, path,
-                $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750."));
+            problems.Add(
+                new(
+                    Setting,
+                    path,
+                    $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750."
+                )
+            );
         }
         else if (!UnixFile.IsWritable(path))
         {
@@ -93,23 +118,39 @@ public static class PostgresPreflight
         var directory = UnixFile.NearestFolder(Path.GetDirectoryName(options.PassFile)!);
         if (Directory.Exists(options.PassFile))
         {
-            problems.Add(new("postgresql.pgpass", options.PassFile,
-                "is a directory. Give the path of a file that the agent may write."));
+            problems.Add(
+                new(
+                    "postgresql.pgpass",
+                    options.PassFile,
+                    "is a directory. Give the path of a file that the agent may write."
+                )
+            );
         }
         else if (!UnixFile.IsWritable(directory))
         {
-            problems.Add(new("postgresql.pgpass", options.PassFile,
-                $"cannot be written: {directory} is not writable for this user."));
+            problems.Add(
+                new(
+                    "postgresql.pgpass",
+                    options.PassFile,
+                    $"cannot be written: {directory} is not writable for this user."
+                )
+            );
         }
         else if (IsOccupied(options.PassFile, directory) && PostmasterPidFileIsAbsent(options))
         {
-            problems.Add(new("postgresql.pgpass", options.PassFile,
-                "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."));
+            problems.Add(
+                new(
+                    "postgresql.pgpass",
+                    options.PassFile,
+                    "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."
+                )
+            );
         }
     }
 
     /// <summary>In a directory with the sticky bit, only its owner can replace the files of other users.</summary>
-    private static bool IsOccupied(string file, string directory) => OwnFile.HasAnotherOwner(file)
+    private static bool IsOccupied(string file, string directory) =>
+        OwnFile.HasAnotherOwner(file)
         && UnixFile.Stat(directory) is var (owner, mode)
         && mode.HasFlag(UnixFileMode.StickyBit)
         && owner != UnixFile.CurrentUser;
@@ -119,13 +160,20 @@ public static class PostgresPreflight
         !File.Exists(Path.Combine(options.DataDirectory, "postmaster.pid"));
 
     private static void CheckPrograms(
-        PostgresEffectiveConfiguration configuration, List<ConfigurationException> problems)
+        PostgresEffectiveConfiguration configuration,
+        List<ConfigurationException> problems
+    )
     {
         var where = configuration.BinDirectory.Length > 0 ? configuration.BinDirectory : "$PATH";
         if (configuration.BinDirectory is { Length: > 0 } directory && !Directory.Exists(directory))
         {
-            problems.Add(new("postgresql.bin_dir", directory,
-                "does not exist. Give the directory of the PostgreSQL server programs."));
+            problems.Add(
+                new(
+                    "postgresql.bin_dir",
+                    directory,
+                    "does not exist. Give the directory of the PostgreSQL server programs."
+                )
+            );
             return;
         }
 
@@ -134,8 +182,13 @@ public static class PostgresPreflight
             var path = configuration.Tool(program);
             if (!UnixFile.IsExecutable(path))
             {
-                problems.Add(new("postgresql.bin_dir", configuration.BinDirectory,
-                    $"does not contain '{Path.GetFileName(path)}' in '{where}'."));
+                problems.Add(
+                    new(
+                        "postgresql.bin_dir",
+                        configuration.BinDirectory,
+                        $"does not contain '{Path.GetFileName(path)}' in '{where}'."
+                    )
+                );
             }
         }
 
@@ -146,36 +199,57 @@ public static class PostgresPreflight
     }
 
     private static async Task CheckVersionAsync(
-        PostgresOptions options, PostgresEffectiveConfiguration configuration, ProcessRunner runner,
+        PostgresOptions options,
+        PostgresEffectiveConfiguration configuration,
+        ProcessRunner runner,
         List<ConfigurationException> problems,
-        CancellationToken stop)
+        CancellationToken stop
+    )
     {
         var program = configuration.Tool("postgres");
-        var result = await runner.RunAsync(new Command(program, ["--version"]), VersionWithin, stop)
+        var result = await runner
+            .RunAsync(new Command(program, ["--version"]), VersionWithin, stop)
             .ConfigureAwait(false);
         if (!PostgresVersion.TryParse(result.Output, out var version))
         {
-            problems.Add(new("postgresql.bin_dir", configuration.BinDirectory,
-                $"{program} --version does not tell a version: {result.Complaint}"));
+            problems.Add(
+                new(
+                    "postgresql.bin_dir",
+                    configuration.BinDirectory,
+                    $"{program} --version does not tell a version: {result.Complaint}"
+                )
+            );
             return;
         }
 
         if (!version.IsSupported)
         {
-            problems.Add(new(
-                "postgresql.bin_dir", configuration.BinDirectory,
-                $"holds PostgreSQL {version}; supported are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."));
+            problems.Add(
+                new(
+                    "postgresql.bin_dir",
+                    configuration.BinDirectory,
+                    $"holds PostgreSQL {version}; supported are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
+                )
+            );
         }
 
         var versionFile = Path.Combine(options.DataDirectory, "PG_VERSION");
-        if (UnixFile.IsReadable(versionFile)
+        if (
+            UnixFile.IsReadable(versionFile)
             && PostgresVersion.TryParse(
-                await File.ReadAllTextAsync(versionFile, stop).ConfigureAwait(false), out var ofData)
-            && ofData.Major != version.Major)
+                await File.ReadAllTextAsync(versionFile, stop).ConfigureAwait(false),
+                out var ofData
+            )
+            && ofData.Major != version.Major
+        )
         {
-            problems.Add(new(
-                "postgresql.data_dir", options.DataDirectory,
-                $"holds a cluster of PostgreSQL {ofData.Major}, but the programs are those of {version.Major}. Correct postgresql.bin_dir, or upgrade."));
+            problems.Add(
+                new(
+                    "postgresql.data_dir",
+                    options.DataDirectory,
+                    $"holds a cluster of PostgreSQL {ofData.Major}, but the programs are those of {version.Major}. Correct postgresql.bin_dir, or upgrade."
+                )
+            );
         }
     }
 
@@ -190,13 +264,19 @@ public static class PostgresPreflight
 
         foreach (var host in options.ListenAddresses.Split(','))
         {
-            var address = host is "*" ? IPAddress.Any : IPAddress.TryParse(host, out var parsed) ? parsed : null;
+            var address =
+                host is "*" ? IPAddress.Any
+                : IPAddress.TryParse(host, out var parsed) ? parsed
+                : null;
             if (address is not null && Obstacle(address, options.Port) is { } obstacle)
             {
-                problems.Add(new(
-                    "postgresql.listen",
+                problems.Add(
+                    new(
+                        "postgresql.listen",
                         string.Create(CultureInfo.InvariantCulture, $"{options.ListenAddresses}:{options.Port}"),
-                            obstacle));
+                        obstacle
+                    )
+                );
             }
         }
     }
@@ -213,8 +293,10 @@ public static class PostgresPreflight
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
-            return string.Create(CultureInfo.InvariantCulture,
-                $"Port {port} is already in use. Stop what listens there, or choose another port.");
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"Port {port} is already in use. Stop what listens there, or choose another port."
+            );
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable)
         {

@@ -67,9 +67,8 @@ public readonly record struct PostgresVersion(int Number)
         return true;
     }
 
-    public override string ToString() => IsKnown
-        ? string.Create(CultureInfo.InvariantCulture, $"{Major}.{Number % 10000}")
-        : "unknown";
+    public override string ToString() =>
+        IsKnown ? string.Create(CultureInfo.InvariantCulture, $"{Major}.{Number % 10000}") : "unknown";
 
     private static ReadOnlySpan<char> Digits(ReadOnlySpan<char> text)
     {

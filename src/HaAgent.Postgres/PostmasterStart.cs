@@ -11,7 +11,12 @@ using Npgsql;
 namespace HaAgent.Postgres;
 
 /// <summary>Starts the postmaster and waits until it is ready.</summary>
-internal sealed class PostmasterStart(ServerContext context, Observer observer, ParameterKnowledge knowledge, FilePlanner planner)
+internal sealed class PostmasterStart(
+    ServerContext context,
+    Observer observer,
+    ParameterKnowledge knowledge,
+    FilePlanner planner
+)
 {
     private static readonly TimeSpan ProbeAfterStart = TimeSpan.FromSeconds(2);
 
@@ -52,23 +57,34 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
     }
 
     private async Task<StartResult> StartAsync(
-        StartPlan plan, Instant notAfter, Instant until, int kills, CancellationToken stop)
+        StartPlan plan,
+        Instant notAfter,
+        Instant until,
+        int kills,
+        CancellationToken stop
+    )
     {
         if (await context.Binary.AskAsync(stop).ConfigureAwait(false) is not { } binary)
         {
-            return Failed($"{context.Configuration.Tool("postgres")} --version gave no version: is postgresql.bin_dir right?");
+            return Failed(
+                $"{context.Configuration.Tool("postgres")} --version gave no version: is postgresql.bin_dir right?"
+            );
         }
 
         if (context.RewindMarker.Exists)
         {
-            return Failed($"a rewind or a removal of {context.DataDirectory} was broken off ({context.RewindMarker.Location}): it needs a new copy");
+            return Failed(
+                $"a rewind or a removal of {context.DataDirectory} was broken off ({context.RewindMarker.Location}): it needs a new copy"
+            );
         }
 
         foreach (var linked in LinkedFolder.Of(context.DataDirectory))
         {
             if (linked.OtherUser(context.DataDirectory) is { } other)
             {
-                return Failed($"{linked.Link} points to {linked.Folder}, which the server in {other} uses too: copied by hand, a data directory needs folders of its own");
+                return Failed(
+                    $"{linked.Link} points to {linked.Folder}, which the server in {other} uses too: copied by hand, a data directory needs folders of its own"
+                );
             }
         }
 
@@ -81,11 +97,17 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
         var catalog = await knowledge.OfInstalledAsync(stop).ConfigureAwait(false);
         var files = await planner.MakeAsync(binary, catalog, plan.AsPrimary, follow, stop).ConfigureAwait(false);
         PgLog.Starting(
-            context.PostmasterLog, binary.Version, context.DataDirectory, plan.AsPrimary ? "as primary" : "in recovery");
+            context.PostmasterLog,
+            binary.Version,
+            context.DataDirectory,
+            plan.AsPrimary ? "as primary" : "in recovery"
+        );
         var lies = UnixFile.Identity(context.DataDirectory);
         if (plan.Only.IsKnown && lies != plan.Only)
         {
-            return Failed($"{context.DataDirectory} is not the directory that PostgreSQL ran from: it was mounted or copied there since");
+            return Failed(
+                $"{context.DataDirectory} is not the directory that PostgreSQL ran from: it was mounted or copied there since"
+            );
         }
 
         if (!plan.AsPrimary)
@@ -100,8 +122,12 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
 
         var first = await LaunchAsync(files, notAfter, until, kills, stop).ConfigureAwait(false);
         var result = first;
-        while (result.Outcome == StartOutcome.Failed
-            && await AmendAsync(files, () => planner.MakeAsync(binary, catalog, plan.AsPrimary, follow, stop)).ConfigureAwait(false) is { } amended)
+        while (
+            result.Outcome == StartOutcome.Failed
+            && await AmendAsync(files, () => planner.MakeAsync(binary, catalog, plan.AsPrimary, follow, stop))
+                .ConfigureAwait(false)
+                is { } amended
+        )
         {
             files = amended;
             result = await LaunchAsync(files, notAfter, until, kills, stop).ConfigureAwait(false);
@@ -139,7 +165,12 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
     }
 
     private async Task<StartResult> LaunchAsync(
-        FilePlan plan, Instant notAfter, Instant until, int kills, CancellationToken stop)
+        FilePlan plan,
+        Instant notAfter,
+        Instant until,
+        int kills,
+        CancellationToken stop
+    )
     {
         foreach (var name in plan.Parameters.Wanted.Keys)
         {
@@ -148,10 +179,19 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
 
         context.Files.Write(plan, context.Warn);
         _ = context.IsFirstComparison();
-        StatisticsFolder.Prepare(context.Files.ConfPath(plan.Configuration), context.DataDirectory, plan.Version, context.Warn);
+        StatisticsFolder.Prepare(
+            context.Files.ConfPath(plan.Configuration),
+            context.DataDirectory,
+            plan.Version,
+            context.Warn
+        );
         context.Files.WriteSignals(plan.IsPrimary);
         TakenTimelines.RemoveUnused(context.DataDirectory);
-        SocketLocks.Prepare(plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter), context.Options.Port, context.Options);
+        SocketLocks.Prepare(
+            plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter),
+            context.Options.Port,
+            context.Options
+        );
         var environment = context.EnvironmentForServer();
         if (Environment.GetEnvironmentVariable("PG_MALLOC_ARENA_MAX") is { Length: > 0 } arenas)
         {
@@ -207,12 +247,11 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
                 return Failed($"the server ended while starting: {log()}");
             }
 
-            if (PostmasterPidFile.TryRead(context.DataDirectory) is
-                {
-                    Status: PostmasterStatus.Ready
-                or PostmasterStatus.Standby
-                } file
-                && file.Pid == running.Pid)
+            if (
+                PostmasterPidFile.TryRead(context.DataDirectory)
+                    is { Status: PostmasterStatus.Ready or PostmasterStatus.Standby } file
+                && file.Pid == running.Pid
+            )
             {
                 return new(StartOutcome.Running, "");
             }
@@ -224,7 +263,8 @@ internal sealed class PostmasterStart(ServerContext context, Observer observer, 
             }
 
             var pause = watch is null ? PollBlind : PollWatched;
-            await Waiting.AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited)
+            await Waiting
+                .AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited)
                 .ConfigureAwait(false);
         }
     }

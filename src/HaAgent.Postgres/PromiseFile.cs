@@ -40,7 +40,14 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
                 ? new(new(parts[3]), now, end)
                 : new(NodeName.Nobody, now, now + Unreadable);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or OverflowException or IndexOutOfRangeException)
+        catch (Exception e)
+            when (e
+                    is IOException
+                        or UnauthorizedAccessException
+                        or FormatException
+                        or OverflowException
+                        or IndexOutOfRangeException
+            )
         {
             return new(NodeName.Nobody, now, now + Unreadable);
         }
@@ -69,9 +76,12 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
 
             try
             {
-                _file.Write(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{BootId()} {promise.Until.Ticks} {(promise.Until - promise.GivenAt).Ticks} {promise.To.Value}\n"));
+                _file.Write(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{BootId()} {promise.Until.Ticks} {(promise.Until - promise.GivenAt).Ticks} {promise.To.Value}\n"
+                    )
+                );
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -37,10 +37,16 @@ internal sealed class ReadingBoard
         }
     }
 
-    public void PostSql(SqlReading sql, int version) => Post(before =>
-        !before.IsRunning || (Dated(sql) is { } asked && Dated(before.Sql) is { } known && asked < known)
-            ? before // it is about a server that has ended since, or a later answer came first
-            : before with { Sql = sql, ServerVersion = version == 0 ? before.ServerVersion : version });
+    public void PostSql(SqlReading sql, int version) =>
+        Post(before =>
+            !before.IsRunning || (Dated(sql) is { } asked && Dated(before.Sql) is { } known && asked < known)
+                ? before // it is about a server that has ended since, or a later answer came first
+                : before with
+                {
+                    Sql = sql,
+                    ServerVersion = version == 0 ? before.ServerVersion : version,
+                }
+        );
 
     internal static bool Matters(PostgresReading before, PostgresReading after) =>
         !Equals(before.Directory, after.Directory)
@@ -49,40 +55,47 @@ internal sealed class ReadingBoard
         || !Equals(Timeless(before.Sql), Timeless(after.Sql))
         || !Names(before.Sql).SequenceEqual(Names(after.Sql));
 
-    private static Instant? Dated(SqlReading sql) => sql switch
-    {
-        SqlReading.Answered answered => answered.AskedAt,
-        SqlReading.Rejecting rejecting => rejecting.AskedAt,
-        _ => null,
-    };
-
-    private static SqlReading Timeless(SqlReading sql) => sql switch
-    {
-        SqlReading.Answered answered => answered with
+    private static Instant? Dated(SqlReading sql) =>
+        sql switch
         {
-            AskedAt = Instant.Zero,
-            Flushed = Lsn.Unknown,
-            Received = Lsn.Unknown,
-            Replayed = Lsn.Unknown,
-            LatestEnd = Lsn.Unknown,
-            ReplayedAt = null,
-            WalSenders = [],
-            Slots = [],
-        },
-        SqlReading.Rejecting => new SqlReading.Rejecting(Instant.Zero),
-        _ => new SqlReading.Unknown(""),
-    };
+            SqlReading.Answered answered => answered.AskedAt,
+            SqlReading.Rejecting rejecting => rejecting.AskedAt,
+            _ => null,
+        };
+
+    private static SqlReading Timeless(SqlReading sql) =>
+        sql switch
+        {
+            SqlReading.Answered answered => answered with
+            {
+                AskedAt = Instant.Zero,
+                Flushed = Lsn.Unknown,
+                Received = Lsn.Unknown,
+                Replayed = Lsn.Unknown,
+                LatestEnd = Lsn.Unknown,
+                ReplayedAt = null,
+                WalSenders = [],
+                Slots = [],
+            },
+            SqlReading.Rejecting => new SqlReading.Rejecting(Instant.Zero),
+            _ => new SqlReading.Unknown(""),
+        };
 
     /// <summary>
     /// Who streams, and which slots there are: arrays compare by reference, so they are compared here.
     /// </summary>
-    private static IEnumerable<string> Names(SqlReading sql) => sql is not SqlReading.Answered answered
-        ? []
-        : [
-            .. answered.WalSenders
-                .Select(sender =>
-                    $"{sender.ApplicationName}/{sender.State}/{sender.SyncState}/{sender.Slot}")
-                .Order(StringComparer.Ordinal),
-            .. answered.Slots.Select(slot => $"{slot.Name}/{slot.Active}/{slot.IsLost}").Order(StringComparer.Ordinal),
-        ];
+    private static IEnumerable<string> Names(SqlReading sql) =>
+        sql is not SqlReading.Answered answered
+            ? []
+            :
+            [
+                .. answered
+                    .WalSenders.Select(sender =>
+                        $"{sender.ApplicationName}/{sender.State}/{sender.SyncState}/{sender.Slot}"
+                    )
+                    .Order(StringComparer.Ordinal),
+                .. answered
+                    .Slots.Select(slot => $"{slot.Name}/{slot.Active}/{slot.IsLost}")
+                    .Order(StringComparer.Ordinal),
+            ];
 }

@@ -43,7 +43,9 @@ internal sealed class RemotePrimary(ServerContext context)
 
         try
         {
-            var session = await SqlSession.OpenAsync(context.Connections.ForRewind(address), context.Clock, Within, stop).ConfigureAwait(false);
+            var session = await SqlSession
+                .OpenAsync(context.Connections.ForRewind(address), context.Clock, Within, stop)
+                .ConfigureAwait(false);
             await using (session.ConfigureAwait(false))
             {
                 var row = (await session.QueryAsync(PostgresQueries.LeaderFacts).ConfigureAwait(false))[0];

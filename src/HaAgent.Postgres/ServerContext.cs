@@ -16,7 +16,13 @@ internal sealed class ServerContext : IDisposable
     private readonly HashSet<string> _said = [];
     private volatile PostgresEffectiveConfiguration _configuration;
 
-    public ServerContext(PostgresOptions options, JsonObject dynamicConfig, TimeProvider clock, ILogger log, ILogger postmasterLog)
+    public ServerContext(
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        ILogger log,
+        ILogger postmasterLog
+    )
     {
         _ = options.SocketsBeside; // ask the disk now: later a hung disk would block the loop
         Clock = clock;
@@ -130,8 +136,13 @@ internal sealed class ServerContext : IDisposable
 
     /// <summary>A session with the local server as the superuser.</summary>
     /// <param name="database">Null: the configured one.</param>
-    public Task<SqlSession> ConnectAsync(TimeSpan timeout, CancellationToken stop, string? database = null) => SqlSession.OpenAsync(
-        Connections.Local(PostmasterPidFile.TryRead(DataDirectory), "HaAgent", statementTimeoutMs: 0, database), Clock, timeout, stop);
+    public Task<SqlSession> ConnectAsync(TimeSpan timeout, CancellationToken stop, string? database = null) =>
+        SqlSession.OpenAsync(
+            Connections.Local(PostmasterPidFile.TryRead(DataDirectory), "HaAgent", statementTimeoutMs: 0, database),
+            Clock,
+            timeout,
+            stop
+        );
 
     public void Dispose()
     {

@@ -15,13 +15,19 @@ public static class ServerRehearsal
 
     /// <param name="dynamicConfig">What a new cluster would begin with.</param>
     public static async Task<IReadOnlyList<ConfigurationException>> CheckAsync(
-        PostgresOptions options, JsonObject dynamicConfig, TimeProvider clock, CancellationToken stop)
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        CancellationToken stop
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         var problems = new List<ConfigurationException>();
         if (UnixFile.CurrentUser != 0)
         {
-            problems.AddRange(await PostgresPreflight.CheckAsync(options, dynamicConfig, clock, stop).ConfigureAwait(false));
+            problems.AddRange(
+                await PostgresPreflight.CheckAsync(options, dynamicConfig, clock, stop).ConfigureAwait(false)
+            );
         }
         else
         {
@@ -56,17 +62,27 @@ public static class ServerRehearsal
     {
         if (OnlyRootMayCreate(path) is { } folder)
         {
-            Add(problems, setting, path, $"does not exist, and only root may create it in {folder}. Create it, and give it to the user that the agent runs as.");
+            Add(
+                problems,
+                setting,
+                path,
+                $"does not exist, and only root may create it in {folder}. Create it, and give it to the user that the agent runs as."
+            );
         }
     }
 
     private static string? OnlyRootMayCreate(string path)
     {
         var folder = UnixFile.NearestFolder(path);
-        return !Path.Exists(path) && UnixFile.Stat(folder) is (0, var mode) && !mode.HasFlag(UnixFileMode.OtherWrite) ? folder : null;
+        return !Path.Exists(path) && UnixFile.Stat(folder) is (0, var mode) && !mode.HasFlag(UnixFileMode.OtherWrite)
+            ? folder
+            : null;
     }
 
-    private static void CheckFolders(PostgresEffectiveConfiguration configuration, List<ConfigurationException> problems)
+    private static void CheckFolders(
+        PostgresEffectiveConfiguration configuration,
+        List<ConfigurationException> problems
+    )
     {
         var local = configuration.Local;
         if (local.ConfigDirectory != local.DataDirectory)
@@ -75,23 +91,37 @@ public static class ServerRehearsal
         }
 
         var parameters = configuration.Parameters(isPrimary: true);
-        if (PostgresConnections.FirstDirectory(parameters.GetValueOrDefault("unix_socket_directories") ?? "") is { } sockets)
+        if (
+            PostgresConnections.FirstDirectory(parameters.GetValueOrDefault("unix_socket_directories") ?? "") is
+            { } sockets
+        )
         {
             Folder("postgresql.parameters.unix_socket_directories", sockets);
         }
 
         // PostgreSQL creates the folder of its log, but not the folders above it.
-        if (ValueParsers.Bool(parameters.GetValueOrDefault("logging_collector")) == true
-            && parameters.GetValueOrDefault("log_directory") is ['/', ..] log && !Directory.Exists(log))
+        if (
+            ValueParsers.Bool(parameters.GetValueOrDefault("logging_collector")) == true
+            && parameters.GetValueOrDefault("log_directory") is ['/', ..] log
+            && !Directory.Exists(log)
+        )
         {
-            Folder("postgresql.parameters.log_directory", Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(log)) ?? "/");
+            Folder(
+                "postgresql.parameters.log_directory",
+                Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(log)) ?? "/"
+            );
         }
 
         void Folder(string setting, string path)
         {
             if (!Directory.Exists(path))
             {
-                Add(problems, setting, path, "there is no such directory. Create it, and give it to the user that PostgreSQL runs as.");
+                Add(
+                    problems,
+                    setting,
+                    path,
+                    "there is no such directory. Create it, and give it to the user that PostgreSQL runs as."
+                );
             }
         }
     }
@@ -111,7 +141,14 @@ public static class ServerRehearsal
             }
         }
 
-        foreach (var (user, credentials) in new[] { ("superuser", local.Superuser), ("replication", local.Replication), ("rewind", local.Rewind) })
+        foreach (
+            var (user, credentials) in new[]
+            {
+                ("superuser", local.Superuser),
+                ("replication", local.Replication),
+                ("rewind", local.Rewind),
+            }
+        )
         {
             if (user != "rewind" || credentials != local.Superuser)
             {
@@ -125,7 +162,11 @@ public static class ServerRehearsal
         // A relative path is searched in folders that may be created later.
         void File(string setting, string? path)
         {
-            if (path is ['/', ..] && !System.IO.File.Exists(path) && Path.GetDirectoryName(path) != local.ConfigDirectory)
+            if (
+                path is ['/', ..]
+                && !System.IO.File.Exists(path)
+                && Path.GetDirectoryName(path) != local.ConfigDirectory
+            )
             {
                 Add(problems, setting, path, "there is no such file. Correct the path, or put the file there.");
             }

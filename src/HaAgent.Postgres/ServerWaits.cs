@@ -55,13 +55,17 @@ internal sealed class ServerWaits(ServerContext context)
     }
 
     public async Task<bool> ForControlStateAsync(
-        ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop)
+        ImmutableArray<ControlState> states,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         FileWatch? watch = null;
         try
         {
             var path = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
-            watch = await context.Disk.AskAsync(() => FileWatch.TryCreate(path, context.Events), Left(notAfter))
+            watch = await context
+                .Disk.AskAsync(() => FileWatch.TryCreate(path, context.Events), Left(notAfter))
                 .ConfigureAwait(false);
             return await ForControlStateAsync(watch, states, notAfter, stop).ConfigureAwait(false);
         }
@@ -85,7 +89,12 @@ internal sealed class ServerWaits(ServerContext context)
         {
             var state = await ReadStateAsync(notAfter).ConfigureAwait(false);
             var toArchive = await context.Disk.AskAsync(CountToArchive, Left(notAfter)).ConfigureAwait(false);
-            return StopText.Of([.. context.Postmaster.Children().Select(Describe)], context.Options.Scope, state, toArchive);
+            return StopText.Of(
+                [.. context.Postmaster.Children().Select(Describe)],
+                context.Options.Scope,
+                state,
+                toArchive
+            );
         }
         catch (TimeoutException)
         {
@@ -99,7 +108,10 @@ internal sealed class ServerWaits(ServerContext context)
     public async Task EndHungWalSendersAsync(CancellationToken stop)
     {
         var before = HungWalSenders.Among(context.Postmaster.Children(), context.Options.Scope);
-        if (before.IsEmpty || await ReadStateAsync(context.Now + HungAfter).ConfigureAwait(false) != ControlState.InProduction)
+        if (
+            before.IsEmpty
+            || await ReadStateAsync(context.Now + HungAfter).ConfigureAwait(false) != ControlState.InProduction
+        )
         {
             return;
         }
@@ -110,7 +122,9 @@ internal sealed class ServerWaits(ServerContext context)
             return;
         }
 
-        foreach (var sender in before.Intersect(HungWalSenders.Among(context.Postmaster.Children(), context.Options.Scope)))
+        foreach (
+            var sender in before.Intersect(HungWalSenders.Among(context.Postmaster.Children(), context.Options.Scope))
+        )
         {
             PgLog.WalSenderHangs(context.PostmasterLog, sender.Title);
             using var process = PidFd.TryOpen(sender.Pid);
@@ -125,7 +139,9 @@ internal sealed class ServerWaits(ServerContext context)
     }
 
     private static string Describe(ProcEntry child) =>
-        BackendTitle.IsWalSenderWithoutPosition(child.Title) ? $"{child.Title} (has read {ProcScan.BytesRead(child.Pid)} bytes)" : child.Title;
+        BackendTitle.IsWalSenderWithoutPosition(child.Title)
+            ? $"{child.Title} (has read {ProcScan.BytesRead(child.Pid)} bytes)"
+            : child.Title;
 
     private int CountToArchive()
     {
@@ -142,10 +158,22 @@ internal sealed class ServerWaits(ServerContext context)
     public async Task ForPromotionAsync()
     {
         var limit = context.Now + PromotionWithin;
-        while (!await ForControlStateAsync([ControlState.InProduction], context.Now + BetweenWakeUps, CancellationToken.None).ConfigureAwait(false)
-            && context.Now < limit && !context.Postmaster.Exited.IsCompleted)
+        while (
+            !await ForControlStateAsync(
+                    [ControlState.InProduction],
+                    context.Now + BetweenWakeUps,
+                    CancellationToken.None
+                )
+                .ConfigureAwait(false)
+            && context.Now < limit
+            && !context.Postmaster.Exited.IsCompleted
+        )
         {
-            foreach (var startup in context.Postmaster.Children().Where(child => BackendTitle.IsStartup(child.Title, context.Options.Scope)))
+            foreach (
+                var startup in context
+                    .Postmaster.Children()
+                    .Where(child => BackendTitle.IsStartup(child.Title, context.Options.Scope))
+            )
             {
                 using var process = PidFd.TryOpen(startup.Pid);
                 if (process is not null && ProcScan.TitleOf(startup.Pid) == startup.Title)
@@ -157,7 +185,11 @@ internal sealed class ServerWaits(ServerContext context)
     }
 
     private async Task<bool> ForControlStateAsync(
-        FileWatch? watch, ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop)
+        FileWatch? watch,
+        ImmutableArray<ControlState> states,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         while (true)
         {
@@ -177,7 +209,8 @@ internal sealed class ServerWaits(ServerContext context)
             }
 
             var pause = watch is null ? PollBlind : PollWatched;
-            await Waiting.AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited)
+            await Waiting
+                .AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited)
                 .ConfigureAwait(false);
         }
     }
@@ -186,8 +219,11 @@ internal sealed class ServerWaits(ServerContext context)
     {
         try
         {
-            return (await context.Disk.AskAsync(() =>
-                PgControlFile.Read(context.DataDirectory), Left(notAfter)).ConfigureAwait(false)).State;
+            return (
+                await context
+                    .Disk.AskAsync(() => PgControlFile.Read(context.DataDirectory), Left(notAfter))
+                    .ConfigureAwait(false)
+            ).State;
         }
         catch (IOException)
         {

@@ -38,14 +38,15 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
     private static Upstream SingleHost(Upstream source, string url) =>
         source.Remote is null ? source : source with { Name = new(url["postgres://".Length..]), ConnUrl = url };
 
-    private static SourceHostState Classify(Exception error) => error switch
-    {
-        { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } } =>
-            SourceHostState.Stopped,
-        SocketException or TimeoutException => SourceHostState.Unreachable,
-        { InnerException: SocketException or TimeoutException or IOException } => SourceHostState.Unreachable,
-        _ => SourceHostState.Rejected,
-    };
+    private static SourceHostState Classify(Exception error) =>
+        error switch
+        {
+            { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } } =>
+                SourceHostState.Stopped,
+            SocketException or TimeoutException => SourceHostState.Unreachable,
+            { InnerException: SocketException or TimeoutException or IOException } => SourceHostState.Unreachable,
+            _ => SourceHostState.Rejected,
+        };
 
     private async Task<SourceHost> QueryAsync(Upstream host, CancellationToken stop)
     {
@@ -57,7 +58,8 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
         try
         {
             var session = await SqlSession
-                .OpenAsync(context.Connections.ForRewind(address), context.Clock, Timeout, stop).ConfigureAwait(false);
+                .OpenAsync(context.Connections.ForRewind(address), context.Clock, Timeout, stop)
+                .ConfigureAwait(false);
             await using (session.ConfigureAwait(false))
             {
                 var rows = await session.QueryAsync(PositionQuery).ConfigureAwait(false);
@@ -104,7 +106,8 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
         {
             var command = new Command(
                 context.Configuration.Tool("pg_waldump"),
-                [$"--path={directory}", $"--timeline={timeline}", $"--start={new Lsn(start)}", $"--end={end}"]);
+                [$"--path={directory}", $"--timeline={timeline}", $"--start={new Lsn(start)}", $"--end={end}"]
+            );
             var result = await context.Runner.RunAsync(command, Timeout, stop).ConfigureAwait(false);
             if (WalDump.Parse(result.Output, result.Error).Records is [.., var last])
             {

@@ -23,14 +23,14 @@ internal sealed class SqlCommands(ServerContext context)
     /// </summary>
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop) =>
         Steps.RunAsync(context, "checkpoint", async () =>
-    {
-        var session = await context.ConnectAsync(timeout, stop).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
         {
-            await session.ExecuteAsync(PostgresQueries.Checkpoint).ConfigureAwait(false);
-            return null;
-        }
-    });
+            var session = await context.ConnectAsync(timeout, stop).ConfigureAwait(false);
+            await using (session.ConfigureAwait(false))
+            {
+                await session.ExecuteAsync(PostgresQueries.Checkpoint).ConfigureAwait(false);
+                return null;
+            }
+        });
 
     /// <remarks>
     /// Since version 14 a standby pauses replay when its primary got a larger limit than it has itself. When it is told to resume, it ends, and
@@ -38,25 +38,25 @@ internal sealed class SqlCommands(ServerContext context)
     /// </remarks>
     public Task<StepResult> ResumeReplayAsync(CancellationToken stop) =>
         Steps.RunAsync(context, "looking why replay is paused", isRoutine: true, async () =>
-    {
-        var limits = await context.ControlData.LimitsOfPrimaryAsync(stop).ConfigureAwait(false);
-        var session = await context.ConnectAsync(CommandWithin, stop).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
         {
-            foreach (var (name, ofPrimary) in limits)
+            var limits = await context.ControlData.LimitsOfPrimaryAsync(stop).ConfigureAwait(false);
+            var session = await context.ConnectAsync(CommandWithin, stop).ConfigureAwait(false);
+            await using (session.ConfigureAwait(false))
             {
-                var rows = await session.QueryAsync(PostgresQueries.Setting, name).ConfigureAwait(false);
-                if (rows is [[string text]] && long.Parse(text, CultureInfo.InvariantCulture) < ofPrimary)
+                foreach (var (name, ofPrimary) in limits)
                 {
-                    PgLog.ReplayHalted(context.Log, name, text, ofPrimary);
-                    await session.ExecuteAsync(PostgresQueries.ResumeReplay).ConfigureAwait(false);
-                    return null;
+                    var rows = await session.QueryAsync(PostgresQueries.Setting, name).ConfigureAwait(false);
+                    if (rows is [[string text]] && long.Parse(text, CultureInfo.InvariantCulture) < ofPrimary)
+                    {
+                        PgLog.ReplayHalted(context.Log, name, text, ofPrimary);
+                        await session.ExecuteAsync(PostgresQueries.ResumeReplay).ConfigureAwait(false);
+                        return null;
+                    }
                 }
-            }
 
-            return null;
-        }
-    });
+                return null;
+            }
+        });
 
     /// <remarks>
     /// Does the same as <c>pg_ctl promote</c>: a file and a signal. The file alone may be enough, because any child's message to the postmaster
@@ -65,37 +65,39 @@ internal sealed class SqlCommands(ServerContext context)
     /// </remarks>
     public Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop) =>
         Steps.RunAsync(context, "promotion", () =>
-    {
-        var isIssued = false;
-        try
         {
-            var problem = Promote(next, notAfter, stop);
-            isIssued = problem is null;
-            return Task.FromResult(problem);
-        }
-        finally
-        {
-            if (!isIssued)
+            var isIssued = false;
+            try
             {
-                TakenTimelines.RemoveUnused(context.DataDirectory);
+                var problem = Promote(next, notAfter, stop);
+                isIssued = problem is null;
+                return Task.FromResult(problem);
             }
-        }
-    });
+            finally
+            {
+                if (!isIssued)
+                {
+                    TakenTimelines.RemoveUnused(context.DataDirectory);
+                }
+            }
+        });
 
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
-        changes.Any(change => change is SlotChange.CreateLogical or SlotChange.AdvanceLogical) ? ChangeLogicalSlotsAsync(changes, stop)
-        : Steps.RunAsync(
-            context,
-            $"changing replication slots ({Words(changes)})",
-            isRoutine: changes.All(change => change is SlotChange.Advance),
-            async () =>
-            {
-                var session = await context.ConnectAsync(CommandWithin, stop).ConfigureAwait(false);
-                await using (session.ConfigureAwait(false))
+        changes.Any(change => change is SlotChange.CreateLogical or SlotChange.AdvanceLogical)
+            ? ChangeLogicalSlotsAsync(changes, stop)
+            : Steps.RunAsync(
+                context,
+                $"changing replication slots ({Words(changes)})",
+                isRoutine: changes.All(change => change is SlotChange.Advance),
+                async () =>
                 {
-                    return await ReplicationSlots.ChangeAsync(session, changes).ConfigureAwait(false);
+                    var session = await context.ConnectAsync(CommandWithin, stop).ConfigureAwait(false);
+                    await using (session.ConfigureAwait(false))
+                    {
+                        return await ReplicationSlots.ChangeAsync(session, changes).ConfigureAwait(false);
+                    }
                 }
-            });
+            );
 
     /// <summary>Logical decoding happens in the slot's database. One that cannot be reached is in the way of no other.</summary>
     /// <remarks>What fails here may fail for days, such as a missing plugin. The caller tells of it once.</remarks>
@@ -103,23 +105,31 @@ internal sealed class SqlCommands(ServerContext context)
     {
         var began = context.Now;
         var problems = new List<string>();
-        foreach (var there in changes.GroupBy(change => (change as SlotChange.CreateLogical)?.Database ?? (change as SlotChange.AdvanceLogical)?.Database))
+        foreach (
+            var there in changes.GroupBy(change =>
+                (change as SlotChange.CreateLogical)?.Database ?? (change as SlotChange.AdvanceLogical)?.Database
+            )
+        )
         {
-            var problem = await Steps.TryAsync(async () =>
-            {
-                var session = await context.ConnectAsync(LogicalWithin, stop, there.Key).ConfigureAwait(false);
-                await using (session.ConfigureAwait(false))
+            var problem = await Steps
+                .TryAsync(async () =>
                 {
-                    return await ReplicationSlots.ChangeAsync(session, [.. there]).ConfigureAwait(false);
-                }
-            }).ConfigureAwait(false);
+                    var session = await context.ConnectAsync(LogicalWithin, stop, there.Key).ConfigureAwait(false);
+                    await using (session.ConfigureAwait(false))
+                    {
+                        return await ReplicationSlots.ChangeAsync(session, [.. there]).ConfigureAwait(false);
+                    }
+                })
+                .ConfigureAwait(false);
             if (problem is not null)
             {
                 problems.Add($"{string.Join(", ", there.Select(change => change.Name))} in {there.Key}: {problem}");
             }
         }
 
-        return problems.Count == 0 ? StepResult.Ok(context.Now - began) : StepResult.Failed(string.Join("; ", problems), context.Now - began);
+        return problems.Count == 0
+            ? StepResult.Ok(context.Now - began)
+            : StepResult.Failed(string.Join("; ", problems), context.Now - began);
     }
 
     /// <returns>What failed; null when PostgreSQL was told.</returns>
@@ -142,8 +152,12 @@ internal sealed class SqlCommands(ServerContext context)
         PassOver(control.Checkpoint.Timeline, next);
         stop.ThrowIfCancellationRequested();
         var kills = context.Postmaster.Kills;
-        var options =
-            new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = mode };
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.Create,
+            Access = FileAccess.Write,
+            UnixCreateMode = mode,
+        };
         if (LastMoment.HasPassed(context.Clock, notAfter))
         {
             return TooLate;
@@ -171,10 +185,16 @@ internal sealed class SqlCommands(ServerContext context)
         }
     }
 
-    private static string Words(ImmutableArray<SlotChange> changes) => string.Join(", ", changes.Select(change => change switch
-    {
-        SlotChange.CreatePhysical => $"create {change.Name}",
-        SlotChange.Drop => $"drop {change.Name}",
-        _ => $"advance {change.Name}",
-    }));
+    private static string Words(ImmutableArray<SlotChange> changes) =>
+        string.Join(
+            ", ",
+            changes.Select(change =>
+                change switch
+                {
+                    SlotChange.CreatePhysical => $"create {change.Name}",
+                    SlotChange.Drop => $"drop {change.Name}",
+                    _ => $"advance {change.Name}",
+                }
+            )
+        );
 }

@@ -14,7 +14,12 @@ internal static class Steps
 
     /// <param name="isRoutine">It runs in every cycle and changes nothing, so it is logged only when it fails.</param>
     /// <param name="body">Returns what failed; null when done.</param>
-    public static async Task<StepResult> RunAsync(ServerContext context, string step, bool isRoutine, Func<Task<string?>> body)
+    public static async Task<StepResult> RunAsync(
+        ServerContext context,
+        string step,
+        bool isRoutine,
+        Func<Task<string?>> body
+    )
     {
         var began = context.Now;
         var problem = await TryAsync(body).ConfigureAwait(false);
@@ -44,7 +49,8 @@ internal static class Steps
         {
             return SqlErrors.Describe(e);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException or FormatException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or TimeoutException or FormatException)
         {
             return e.Message;
         }

@@ -10,8 +10,16 @@ public sealed class UserCredentials
 {
     private static readonly string[] ConnectionKeys =
     [
-        "sslmode", "sslcert", "sslkey", "sslpassword", "sslrootcert", "sslcrl", "sslcrldir", "gssencmode",
-        "channel_binding", "sslnegotiation",
+        "sslmode",
+        "sslcert",
+        "sslkey",
+        "sslpassword",
+        "sslrootcert",
+        "sslcrl",
+        "sslcrldir",
+        "gssencmode",
+        "channel_binding",
+        "sslnegotiation",
     ];
 
     /// <summary>What libpq takes. With anything else no replica could connect.</summary>
@@ -62,15 +70,22 @@ public sealed class UserCredentials
                 RefuseLineBreaks(value, $"{setting}.{key}", show: key != "sslpassword");
                 if (Choices.TryGetValue(key, out var choices) && !choices.Contains(value))
                 {
-                    throw new ConfigurationException($"{setting}.{key}", value, $"is not one of {string.Join(", ", choices)}.");
+                    throw new ConfigurationException(
+                        $"{setting}.{key}",
+                        value,
+                        $"is not one of {string.Join(", ", choices)}."
+                    );
                 }
 
                 connection[key] = value;
             }
         }
 
-        return new(string.IsNullOrEmpty(username) ? null : username, string.IsNullOrEmpty(password) ? null : password,
-            connection.ToImmutable());
+        return new(
+            string.IsNullOrEmpty(username) ? null : username,
+            string.IsNullOrEmpty(password) ? null : password,
+            connection.ToImmutable()
+        );
     }
 
     public override string ToString() => Username ?? "(no user)";
@@ -80,8 +95,10 @@ public sealed class UserCredentials
         if (value is not null && value.AsSpan().IndexOfAny('\n', '\r', '\0') >= 0)
         {
             throw new ConfigurationException(
-                setting, show ? value : null,
-                    "holds a line break or a zero byte, which no PostgreSQL password file can hold. Choose another value.");
+                setting,
+                show ? value : null,
+                "holds a line break or a zero byte, which no PostgreSQL password file can hold. Choose another value."
+            );
         }
     }
 }

@@ -7,7 +7,9 @@ internal static class Waiting
 
     /// <summary>A time that timers take: not negative, and not for ever.</summary>
     public static TimeSpan Bounded(TimeSpan time) =>
-        time < TimeSpan.Zero ? TimeSpan.Zero : time > Longest ? Longest : time;
+        time < TimeSpan.Zero ? TimeSpan.Zero
+        : time > Longest ? Longest
+        : time;
 
     /// <summary>
     /// Returns when one of the tasks has ended or the time is over; their failures are not looked at.

@@ -47,8 +47,12 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
     private readonly RestService _rest;
 
     private AgentHost(
-        AgentOptions options, AgentLog log, SettingsSource settings, InstanceLock instance,
-        LocalPostgresServer postgres)
+        AgentOptions options,
+        AgentLog log,
+        SettingsSource settings,
+        InstanceLock instance,
+        LocalPostgresServer postgres
+    )
     {
         _options = options;
         _log = log;
@@ -63,27 +67,48 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         _instance = instance;
         _postgres = postgres;
         var server = postgres.Configuration;
-        _identity = new(
-            options.Local.Name, options.Local.Scope, server.ConnUrl, options.Rest.ApiUrl, server.ProxyUrl);
+        _identity = new(options.Local.Name, options.Local.Scope, server.ConnUrl, options.Rest.ApiUrl, server.ProxyUrl);
         _guard = LeaseGuard.Open(options, () => _settings.Current.Ttl, Clock, log.CreateLogger("HaAgent.Guard"));
         _mailbox = new(Clock);
         _dcs = EtcdDcs.Start(
-            options.Etcd, Timing(_settings.Current), Clock, new Random(_random.Next()),
-            log.CreateLogger("HaAgent.Dcs"));
+            options.Etcd,
+            Timing(_settings.Current),
+            Clock,
+            new Random(_random.Next()),
+            log.CreateLogger("HaAgent.Dcs")
+        );
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
         _peers = new(Clock, log, options.Ctl);
         _scripts = new(Clock, log.CreateLogger("HaAgent.Scripts"));
         _rest = new(
-            new(_identity.Name, _identity.Scope, _board, _dcs, _postgres, _mailbox, Clock, log, () => log.QueueLength, () => log.RecordsLost)
+            new(
+                _identity.Name,
+                _identity.Scope,
+                _board,
+                _dcs,
+                _postgres,
+                _mailbox,
+                Clock,
+                log,
+                () => log.QueueLength,
+                () => log.RecordsLost
+            )
             {
                 StoreRoundTrips = () => _dcs.RoundTrips,
                 Catalog = () => postgres.Catalog,
                 ReleaseMemory = ProcessResources.ReleaseMemory,
             },
             options.Rest,
-            settings.Publish);
+            settings.Publish
+        );
         HostLog.Starting(
-            _logger, ProductVersion.Own, _identity.Name.Value, _identity.Scope, options.RunDirectory, seed);
+            _logger,
+            ProductVersion.Own,
+            _identity.Name.Value,
+            _identity.Scope,
+            options.RunDirectory,
+            seed
+        );
     }
 
     /// <exception cref="ConfigurationException">Something prevents a start. Nothing was changed.</exception>
@@ -92,7 +117,12 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         var settings = new SettingsSource(options, log.CreateLogger("HaAgent.Settings"));
         var instance = InstanceLock.Take(options.RunDirectory, options.Postgres.DataDirectory);
         var postgres = await LocalPostgresServer.OpenAsync(
-            options.Postgres, settings.Dynamic, Clock, log.CreateLogger("HaAgent.Postgres"), log.CreateLogger("HaAgent.Postgres.Postmaster"));
+            options.Postgres,
+            settings.Dynamic,
+            Clock,
+            log.CreateLogger("HaAgent.Postgres"),
+            log.CreateLogger("HaAgent.Postgres.Postmaster")
+        );
         return new(options, log, settings, instance, postgres);
     }
 
@@ -107,7 +137,14 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
             // A server that runs already may be a primary whose lease is running out. So the loop must start at once, whether the store answers
             // or not. Only a node without a server, and without a deadline, can wait.
             var name = new NameCheck(_dcs, _dcs, _peers, DescribeNode(), Clock, _logger);
-            var oldStore = new OldStoreGate(_dcs, _options.Etcd, _guard.Predecessor is not null || await _postgres.WasStartedByAnAgentAsync(), Status, Clock, _logger);
+            var oldStore = new OldStoreGate(
+                _dcs,
+                _options.Etcd,
+                _guard.Predecessor is not null || await _postgres.WasStartedByAnAgentAsync(),
+                Status,
+                Clock,
+                _logger
+            );
             if (_postgres.Latest.IsRunning)
             {
                 var isTaken = name.IsTakenBesideServerAsync(_stop.Token); // ask both questions at the same time, because each may take a second
@@ -120,8 +157,10 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
 
             var refusedWith = _postgres.Latest.IsRunning
                 ? null
-                : await new Joining(_dcs, oldStore, _postgres, name, Status, Clock, _logger)
-                    .RefusedWithAsync(_rest, _stop.Token);
+                : await new Joining(_dcs, oldStore, _postgres, name, Status, Clock, _logger).RefusedWithAsync(
+                    _rest,
+                    _stop.Token
+                );
             return refusedWith ?? await RunLoopAsync(name);
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -160,38 +199,45 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
 
     void ISettingsUser.ReloadEnds() => Status.ReloadEnds();
 
-    private LocalNode DescribeNode() => new(
-        _identity,
-        new ListenAddress(_options.Rest.ListenHost, _options.Rest.ListenPort),
-        new ListenAddress(_options.Postgres.ListenAddresses, _options.Postgres.Port))
-    {
-        RecordedLeases = _guard.PredecessorLeases,
-        IsApiListening = () => _rest.IsListening,
-        IsServerRunning = () => _postgres.Latest.IsRunning,
-    };
+    private LocalNode DescribeNode() =>
+        new(
+            _identity,
+            new ListenAddress(_options.Rest.ListenHost, _options.Rest.ListenPort),
+            new ListenAddress(_options.Postgres.ListenAddresses, _options.Postgres.Port)
+        )
+        {
+            RecordedLeases = _guard.PredecessorLeases,
+            IsApiListening = () => _rest.IsListening,
+            IsServerRunning = () => _postgres.Latest.IsRunning,
+        };
 
     private async Task<int> RunLoopAsync(NameCheck name)
     {
         using var record = await NodeRecordFile.OpenAsync(
-            _options.Postgres, Clock, _log.CreateLogger("HaAgent.Postgres"));
-        using var loop = new Agent(new AgentParts
-        {
-            Identity = _identity,
-            Dcs = _dcs,
-            Postgres = _postgres,
-            Peers = _peers,
-            Guard = _guard,
-            Promises = new PromiseFile(_options.Postgres, Clock),
-            Record = record,
-            Scripts = _scripts,
-            Settings = _settings,
-            Board = _board,
-            Mailbox = _mailbox,
-            Clock = Clock,
-            Alarms = _alarms,
-            Random = new Random(_random.Next()),
-            Loggers = _log,
-        });
+            _options.Postgres,
+            Clock,
+            _log.CreateLogger("HaAgent.Postgres")
+        );
+        using var loop = new Agent(
+            new AgentParts
+            {
+                Identity = _identity,
+                Dcs = _dcs,
+                Postgres = _postgres,
+                Peers = _peers,
+                Guard = _guard,
+                Promises = new PromiseFile(_options.Postgres, Clock),
+                Record = record,
+                Scripts = _scripts,
+                Settings = _settings,
+                Board = _board,
+                Mailbox = _mailbox,
+                Clock = Clock,
+                Alarms = _alarms,
+                Random = new Random(_random.Next()),
+                Loggers = _log,
+            }
+        );
         loop.CycleCompleted += OnCycleCompleted;
         bool stopAsked;
         lock (_gate)

@@ -21,7 +21,8 @@ internal sealed record AgentOptions(
     BootstrapOptions Bootstrap,
     string RunDirectory,
     bool Guard,
-    WatchdogOptions Watchdog)
+    WatchdogOptions Watchdog
+)
 {
     /// <exception cref="ConfigurationException">The first mistake found: setting, value, remedy.</exception>
     public static AgentOptions Load(LocalConfiguration local, IReadOnlyDictionary<string, string> environment)
@@ -41,33 +42,36 @@ internal sealed record AgentOptions(
             BootstrapOptions.Read(root),
             runDirectory,
             ReadGuard(root),
-            WatchdogOptions.Read(root));
+            WatchdogOptions.Read(root)
+        );
     }
 
     /// <summary>
     /// These options after a reload: the sections that can change while the agent runs are read again.
     /// </summary>
     /// <exception cref="ConfigurationException">The first mistake found.</exception>
-    public AgentOptions Reloaded(LocalConfiguration local) => this with
-    {
-        Local = Reloadable(local),
-        Etcd = DcsSections.Find(local.Root) is var (name, section)
-            ? EtcdOptions.Read(section, Local.Scope, Local.Namespace, Local.Name.Value, name)
-            : Etcd,
-        Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
-        Rest = RestApiOptions.Read(local.Root),
-        Ctl = CtlOptions.Read(local.Root),
-        Log = LogOptions.Read(local.Root),
-        Watchdog = WatchdogOptions.Read(local.Root),
-    };
+    public AgentOptions Reloaded(LocalConfiguration local) =>
+        this with
+        {
+            Local = Reloadable(local),
+            Etcd = DcsSections.Find(local.Root) is var (name, section)
+                ? EtcdOptions.Read(section, Local.Scope, Local.Namespace, Local.Name.Value, name)
+                : Etcd,
+            Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
+            Rest = RestApiOptions.Read(local.Root),
+            Ctl = CtlOptions.Read(local.Root),
+            Log = LogOptions.Read(local.Root),
+            Watchdog = WatchdogOptions.Read(local.Root),
+        };
 
     /// <summary><c>haagent.guard</c>: whether a second process watches the deadline. On unless switched off.</summary>
-    internal static bool ReadGuard(JsonObject root) => (root["haagent"] as JsonObject)?["guard"] switch
-    {
-        null => true,
-        var node => ValueParsers.Bool(node)
-            ?? throw new ConfigurationException("haagent.guard", node.ToString(), "must be on or off."),
-    };
+    internal static bool ReadGuard(JsonObject root) =>
+        (root["haagent"] as JsonObject)?["guard"] switch
+        {
+            null => true,
+            var node => ValueParsers.Bool(node)
+                ?? throw new ConfigurationException("haagent.guard", node.ToString(), "must be on or off."),
+        };
 
     private static LocalConfiguration Reloadable(LocalConfiguration local)
     {
@@ -80,7 +84,10 @@ internal sealed record AgentOptions(
     {
         return DcsSections.Find(root) is var (name, section)
             ? (section, name)
-            : throw new ConfigurationException("etcd3", null,
-                "is missing. Name the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379.");
+            : throw new ConfigurationException(
+                "etcd3",
+                null,
+                "is missing. Name the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379."
+            );
     }
 }

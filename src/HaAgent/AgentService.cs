@@ -26,7 +26,10 @@ internal sealed class AgentService(AgentHost agent, IHostApplicationLifetime lif
             builder.Services.AddSingleton<IHostLifetime, SystemdLifetime>();
         }
 
-        builder.Services.AddSingleton(services => new AgentService(agent, services.GetRequiredService<IHostApplicationLifetime>()));
+        builder.Services.AddSingleton(services => new AgentService(
+            agent,
+            services.GetRequiredService<IHostApplicationLifetime>()
+        ));
         builder.Services.AddHostedService(services => services.GetRequiredService<AgentService>());
         using var host = builder.Build();
         var service = host.Services.GetRequiredService<AgentService>();

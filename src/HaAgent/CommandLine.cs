@@ -3,7 +3,13 @@ namespace HaAgent;
 /// <summary>The daemon's own words. One of the modes may be given, in any place.</summary>
 /// <param name="ConfigPath">The configuration; where a generated one goes to.</param>
 /// <param name="Dsn">The server to describe, as libpq's programs take it.</param>
-internal sealed record CommandLine(string? ConfigPath, CommandLine.Mode Action, bool IgnoreListenPort, bool Print, string? Dsn = null)
+internal sealed record CommandLine(
+    string? ConfigPath,
+    CommandLine.Mode Action,
+    bool IgnoreListenPort,
+    bool Print,
+    string? Dsn = null
+)
 {
     public const string Usage = """
         usage: haagent [CONFIG] [--version] [--help]
@@ -47,7 +53,8 @@ internal sealed record CommandLine(string? ConfigPath, CommandLine.Mode Action, 
                     };
                     if (line.Action is Mode.Validate or Mode.Generate or Mode.GenerateSample && line.Action != mode)
                     {
-                        error = $"argument {word}: only one of --validate-config, --generate-config and --generate-sample-config can be given";
+                        error =
+                            $"argument {word}: only one of --validate-config, --generate-config and --generate-sample-config can be given";
                         return null;
                     }
 

@@ -43,14 +43,20 @@ internal sealed partial class DcsCommandFilter(ILogger logger)
         local.Node("postgresql.parameters") is JsonObject parameters
         && parameters.Any(pair => IsArchiveParameter(pair.Key));
 
-    [LoggerMessage(EventId = 6400, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 6400,
+        Level = LogLevel.Warning,
         Message = "haagent.commands_from_dcs is false: ignoring {Settings} in the dynamic configuration. "
-            + "Move what this node needs to its local configuration")]
+            + "Move what this node needs to its local configuration"
+    )]
     private static partial void LogIgnored(ILogger logger, string settings);
 
-    [LoggerMessage(EventId = 6401, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 6401,
+        Level = LogLevel.Error,
         Message = "The archive command of the dynamic configuration is ignored, and there is no local one. "
             + "With archive_mode on, WAL is not archived and fills the disk: "
-            + "set postgresql.parameters.archive_command in the local configuration")]
+            + "set postgresql.parameters.archive_command in the local configuration"
+    )]
     private static partial void LogArchivingStops(ILogger logger);
 }

@@ -11,8 +11,14 @@ namespace HaAgent;
 /// Decides whether a node without a server may join its cluster. The store must have answered, and no other agent may have the same name.
 /// </summary>
 internal sealed class Joining(
-    EtcdDcs dcs, OldStoreGate oldStore, IPostgresServer postgres, NameCheck name, ServiceStatus service,
-    TimeProvider clock, ILogger logger)
+    EtcdDcs dcs,
+    OldStoreGate oldStore,
+    IPostgresServer postgres,
+    NameCheck name,
+    ServiceStatus service,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     private static readonly TimeSpan StorePatience = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ServerPollInterval = TimeSpan.FromSeconds(1);

@@ -15,7 +15,13 @@ namespace HaAgent;
 /// and those of a dead agent expire.
 /// </remarks>
 internal sealed class NameCheck(
-    IDcs dcs, INameLeases leases, PeersOverHttp peers, LocalNode node, TimeProvider clock, ILogger logger)
+    IDcs dcs,
+    INameLeases leases,
+    PeersOverHttp peers,
+    LocalNode node,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     private static readonly TimeSpan DcsTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
@@ -155,8 +161,8 @@ internal sealed class NameCheck(
         {
             IsListenAddress = await node.Api.CoversAsync(api, clock, stop),
             IsApiListening = node.IsApiListening(),
-            IsLocalServer = node.IsServerRunning()
-                && await node.Postgres.CoversAsync(Parse(member?.ConnUrl), clock, stop),
+            IsLocalServer =
+                node.IsServerRunning() && await node.Postgres.CoversAsync(Parse(member?.ConnUrl), clock, stop),
         };
     }
 
@@ -165,8 +171,10 @@ internal sealed class NameCheck(
         foreach (var lease in held)
         {
             var askedAt = Instant.Now(clock);
-            if (await leases.ReadTimeToLiveAsync(lease, askedAt + DcsTimeout, stop) is { } reading
-                && _renewals.ShowsRenewal(lease, reading, askedAt, Instant.Now(clock)))
+            if (
+                await leases.ReadTimeToLiveAsync(lease, askedAt + DcsTimeout, stop) is { } reading
+                && _renewals.ShowsRenewal(lease, reading, askedAt, Instant.Now(clock))
+            )
             {
                 return true;
             }

@@ -67,7 +67,11 @@ internal static class Program
         var notices = await StartupCheck.RunAsync(local, CancellationToken.None);
         var options = AgentOptions.Load(local, environment);
         var problems = await PostgresPreflight.CheckAsync(
-            options.Postgres, options.Bootstrap.Dcs, BoottimeTimeProvider.Instance, CancellationToken.None);
+            options.Postgres,
+            options.Bootstrap.Dcs,
+            BoottimeTimeProvider.Instance,
+            CancellationToken.None
+        );
         if (problems is [{ } first, ..])
         {
             throw first;

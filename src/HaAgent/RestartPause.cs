@@ -12,5 +12,7 @@ internal static class RestartPause
     /// Call it before the process ends with an error. Does nothing without a service manager, because then an operator waits for the answer.
     /// </summary>
     public static Task WaitAsync() =>
-        Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 0 } ? Task.Delay(BeforeNextTry) : Task.CompletedTask;
+        Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 0 }
+            ? Task.Delay(BeforeNextTry)
+            : Task.CompletedTask;
 }

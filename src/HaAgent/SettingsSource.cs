@@ -253,7 +253,8 @@ internal sealed class SettingsSource : ISettingsSource
     /// <summary>Times for which the safety arithmetic of this program does not hold are refused like any other mistake.</summary>
     private HaSettingsReading Read(JsonObject dynamic, LocalConfiguration local) =>
         HaSettingsReader.Read(_commands.Apply(dynamic, local), local.ToLocalSettings()) is var reading
-        && reading is HaSettingsReading.Accepted accepted && SafetyProof.Problem(accepted.Settings, _constants) is { } problem
+        && reading is HaSettingsReading.Accepted accepted
+        && SafetyProof.Problem(accepted.Settings, _constants) is { } problem
             ? new HaSettingsReading.Rejected(problem)
             : reading;
 
@@ -290,12 +291,13 @@ internal sealed class SettingsSource : ISettingsSource
         _invalidLogged = lines;
     }
 
-    private string Consequence(InvalidSetting setting) => setting switch
-    {
-        { IsBelowMinimum: true, Path: ["ttl" or "loop_wait" or "retry_timeout"] } => "It is raised to the minimum.",
-        _ when _hasLastGood => "The last good value stays in force.",
-        _ => "This member knows no last good value.",
-    };
+    private string Consequence(InvalidSetting setting) =>
+        setting switch
+        {
+            { IsBelowMinimum: true, Path: ["ttl" or "loop_wait" or "retry_timeout"] } => "It is raised to the minimum.",
+            _ when _hasLastGood => "The last good value stays in force.",
+            _ => "This member knows no last good value.",
+        };
 
     private CheckedConfig? ReadCache() =>
         DynamicConfigurationCache.Read(_options.Postgres.DataDirectory) is { } cached

@@ -21,19 +21,24 @@ public class Dependencies
     };
 
     [Fact]
-    public void Every_project_has_its_place() => Assert.Equal(Allowed.Keys.Order(StringComparer.Ordinal), Repository.Projects);
+    public void Every_project_has_its_place() =>
+        Assert.Equal(Allowed.Keys.Order(StringComparer.Ordinal), Repository.Projects);
 
     [Fact]
     public void Point_inwards() => Assert.All(Allowed, entry =>
-    {
-        var actual = Repository.References(entry.Key, "ProjectReference").Select(path => Path.GetFileNameWithoutExtension(path));
-        Assert.Equal(entry.Value, actual.Order(StringComparer.Ordinal));
-    });
+        {
+            var actual = Repository
+                .References(entry.Key, "ProjectReference")
+                .Select(path => Path.GetFileNameWithoutExtension(path));
+            Assert.Equal(entry.Value, actual.Order(StringComparer.Ordinal));
+        });
 
     [Fact]
     public void Of_the_core_are_the_base_library_and_the_abstractions_of_logging_and_nothing_else()
     {
-        var packages = Repository.Project("HaAgent.Core").Descendants("PackageReference")
+        var packages = Repository
+            .Project("HaAgent.Core")
+            .Descendants("PackageReference")
             .Where(p => (string?)p.Attribute("PrivateAssets") != "all") // analyzers leave no trace in the program
             .Select(p => (string)p.Attribute("Include")!);
         Assert.Equal(["Microsoft.Extensions.Logging.Abstractions"], packages);
@@ -55,13 +60,23 @@ public class Dependencies
     /// <summary>What renews a lease, promotes or starts a server decides itself what may be done twice, and until when.</summary>
     [Fact]
     public void On_a_library_that_tries_things_again_exist_only_in_the_tool_of_operators() =>
-        Assert.Equal(["HaAgent.Ctl"], Allowed.Keys.Where(project => Repository.References(project, "PackageReference").Any(package => package.StartsWith("Polly", StringComparison.Ordinal))));
+        Assert.Equal(
+            ["HaAgent.Ctl"],
+            Allowed.Keys.Where(project =>
+                Repository
+                    .References(project, "PackageReference")
+                    .Any(package => package.StartsWith("Polly", StringComparison.Ordinal))
+            )
+        );
 
     [Fact]
     public void On_packages_have_one_exact_version_each_and_a_line_that_says_why()
     {
         var record = File.ReadAllText(Path.Combine(Repository.Root, "docs/adr/0006-packages.md"));
-        var versions = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props")).Descendants("PackageVersion").ToList();
+        var versions = XDocument
+            .Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
+            .Descendants("PackageVersion")
+            .ToList();
         Assert.NotEmpty(versions);
         Assert.All(versions, version =>
         {
@@ -76,7 +91,9 @@ public class Dependencies
     {
         using var program = new PEReader(File.OpenRead(Assembly.Load("HaAgent.Dcs").Location));
         var metadata = program.GetMetadataReader();
-        var namespaces = metadata.TypeReferences.Select(type => metadata.GetString(metadata.GetTypeReference(type).Namespace)).ToHashSet();
+        var namespaces = metadata
+            .TypeReferences.Select(type => metadata.GetString(metadata.GetTypeReference(type).Namespace))
+            .ToHashSet();
         Assert.Contains("Etcdserverpb", namespaces);
         Assert.DoesNotContain(namespaces, name => name.StartsWith("dotnet_etcd", StringComparison.OrdinalIgnoreCase));
     }

@@ -10,22 +10,38 @@ internal sealed class Comparison
     public Comparison(Contender ours, Contender? other)
     {
         _rows = [other is null ? ["", ours.Name] : ["", ours.Name, other.Name, "ratio"]];
-        _rows.AddRange(ours.Figures.Select(figure =>
-            (string[])[figure.What, Text(figure), .. other is null ? [] : Beside(figure, other.Figures)]));
+        _rows.AddRange(
+            ours.Figures.Select(figure =>
+                (string[])[figure.What, Text(figure), .. other is null ? [] : Beside(figure, other.Figures)]
+            )
+        );
     }
 
     /// <summary>Aligned, for a terminal.</summary>
     public string Plain()
     {
         var widths = _rows[0].Select((_, column) => _rows.Max(row => row[column].Length)).ToArray();
-        return string.Join('\n', _rows.Select(row => string.Join(
-            "   ", row.Select((cell, column) => column == 0 ? cell.PadRight(widths[0]) : cell.PadLeft(widths[column]))).TrimEnd()));
+        return string.Join(
+            '\n',
+            _rows.Select(row =>
+                string.Join(
+                        "   ",
+                        row.Select(
+                            (cell, column) => column == 0 ? cell.PadRight(widths[0]) : cell.PadLeft(widths[column])
+                        )
+                    )
+                    .TrimEnd()
+            )
+        );
     }
 
     public string Markdown()
     {
         string[] alignment = [.. _rows[0].Select((_, column) => column == 0 ? "---" : "---:")];
-        return string.Join('\n', _rows.Take(1).Append(alignment).Concat(_rows.Skip(1)).Select(row => $"| {string.Join(" | ", row)} |"));
+        return string.Join(
+            '\n',
+            _rows.Take(1).Append(alignment).Concat(_rows.Skip(1)).Select(row => $"| {string.Join(" | ", row)} |")
+        );
     }
 
     private static string[] Beside(Figure ours, IEnumerable<Figure> theirs) =>

@@ -60,7 +60,9 @@ internal sealed class Contender : IAsyncDisposable
     {
         if (await _cluster.LeaderAsync() != Leader || (await _cluster.StreamingAsync()).Count != Nodes.Count - 1)
         {
-            throw new InvalidOperationException($"The cluster of {Name} did not stay as it was: nothing can be said of it at rest.\n{_cluster.Report()}");
+            throw new InvalidOperationException(
+                $"The cluster of {Name} did not stay as it was: nothing can be said of it at rest.\n{_cluster.Report()}"
+            );
         }
     }
 
@@ -68,14 +70,16 @@ internal sealed class Contender : IAsyncDisposable
 
     /// <summary>The agent's process, and after it that of the lease guard, which only ours has.</summary>
     public static IReadOnlyList<int> ProcessesOf(AgentProcess node) =>
-    [
-        node.Agent.Pid,
-        .. LinuxProcesses.All()
-            .Where(p => p.Title.Contains($" guard {node.Configuration.RunFolder}/", StringComparison.Ordinal))
-            .Select(p => p.Pid),
-    ];
+        [
+            node.Agent.Pid,
+            .. LinuxProcesses
+                .All()
+                .Where(p => p.Title.Contains($" guard {node.Configuration.RunFolder}/", StringComparison.Ordinal))
+                .Select(p => p.Pid),
+        ];
 
-    public string Url(string path) => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{Leader.Configuration.RestPort}{path}");
+    public string Url(string path) =>
+        string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{Leader.Configuration.RestPort}{path}");
 
     /// <summary>Runs <c>list</c> as an operator would; returns how long it took from the start to the exit.</summary>
     public async Task<TimeSpan> ListAsync() =>

@@ -23,7 +23,9 @@ internal sealed class Footprint(IReadOnlyList<Contender> contenders, Cancellatio
     {
         Console.WriteLine("Waiting until nothing has happened for half a minute.");
         await Task.WhenAll(contenders.Select(contender => contender.SettleAsync())).WaitAsync(stop);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"Leaving them alone for {idle.TotalMinutes} min."));
+        Console.WriteLine(
+            string.Create(CultureInfo.InvariantCulture, $"Leaving them alone for {idle.TotalMinutes} min.")
+        );
         await RestAsync(idle);
         Console.WriteLine("Asking them.");
         _remarks.AddRange(await HttpAnswers.MeasureAsync(contenders, stop));
@@ -41,10 +43,15 @@ internal sealed class Footprint(IReadOnlyList<Contender> contenders, Cancellatio
         await Task.Delay(idle, stop);
         var calls = await Task.WhenAll(periods.Select(period => period.EndAsync()));
         var busy = MachineLoad.Now().Since(machine);
-        _remarks.Add(string.Create(
-            CultureInfo.InvariantCulture,
-            $"While they were left alone, {busy * 100:0} % of this machine's {Environment.ProcessorCount} processors was in use. The figures count only when that is little."));
-        _remarks.AddRange(contenders.Zip(calls, (contender, methods) => $"Calls to etcd a minute, {contender.Name}: {methods}."));
+        _remarks.Add(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"While they were left alone, {busy * 100:0} % of this machine's {Environment.ProcessorCount} processors was in use. The figures count only when that is little."
+            )
+        );
+        _remarks.AddRange(
+            contenders.Zip(calls, (contender, methods) => $"Calls to etcd a minute, {contender.Name}: {methods}.")
+        );
         await CheckAsync();
     }
 
@@ -75,6 +82,10 @@ internal sealed class Footprint(IReadOnlyList<Contender> contenders, Cancellatio
     private static Figure Size(string program)
     {
         const double Mebibyte = 1 << 20;
-        return new($"Size of {Path.GetFileName(program)}", AgentBinaries.FilesOfProgram(program).Sum(file => new FileInfo(file).Length) / Mebibyte, "0.0 MB");
+        return new(
+            $"Size of {Path.GetFileName(program)}",
+            AgentBinaries.FilesOfProgram(program).Sum(file => new FileInfo(file).Length) / Mebibyte,
+            "0.0 MB"
+        );
     }
 }

@@ -14,7 +14,10 @@ internal static class HttpAnswers
 
     /// <summary>Notes each contender's figures: of three rounds the middle one.</summary>
     /// <returns>What went wrong, in whole sentences.</returns>
-    public static async Task<IReadOnlyList<string>> MeasureAsync(IReadOnlyList<Contender> contenders, CancellationToken stop)
+    public static async Task<IReadOnlyList<string>> MeasureAsync(
+        IReadOnlyList<Contender> contenders,
+        CancellationToken stop
+    )
     {
         var troubles = new List<string>();
         foreach (var path in Paths)
@@ -30,11 +33,17 @@ internal static class HttpAnswers
 
             foreach (var rounds in loads.GroupBy(load => load.Of, load => load.Load))
             {
-                rounds.Key.Figures.Add(new($"GET {path}, answers a second", Median.Of(rounds.Select(load => Number(load.Rate))), "#,0"));
-                rounds.Key.Figures.Add(new($"GET {path}, median", Median.Of(rounds.Select(load => Milliseconds(load.Median))), "0.00 ms"));
+                rounds.Key.Figures.Add(
+                    new($"GET {path}, answers a second", Median.Of(rounds.Select(load => Number(load.Rate))), "#,0")
+                );
+                rounds.Key.Figures.Add(
+                    new($"GET {path}, median", Median.Of(rounds.Select(load => Milliseconds(load.Median))), "0.00 ms")
+                );
                 if (rounds.LastOrDefault(load => load.Errors.Length > 0) is { Errors: var errors })
                 {
-                    troubles.Add($"wrk had trouble with GET {path} of {rounds.Key.Name}, the last time in {Seconds} s: {errors}.");
+                    troubles.Add(
+                        $"wrk had trouble with GET {path} of {rounds.Key.Name}, the last time in {Seconds} s: {errors}."
+                    );
                 }
             }
         }
@@ -43,13 +52,14 @@ internal static class HttpAnswers
     }
 
     /// <summary>wrk writes <c>850.00us</c>, <c>1.23ms</c> or <c>1.02s</c>.</summary>
-    private static double Milliseconds(string time) => time switch
-    {
-        [.. var number, 'u', 's'] => Number(number) / 1000,
-        [.. var number, 'm', 's'] => Number(number),
-        [.. var number, 's'] => Number(number) * 1000,
-        _ => throw new FormatException($"wrk says '{time}': no time in seconds or less."),
-    };
+    private static double Milliseconds(string time) =>
+        time switch
+        {
+            [.. var number, 'u', 's'] => Number(number) / 1000,
+            [.. var number, 'm', 's'] => Number(number),
+            [.. var number, 's'] => Number(number) * 1000,
+            _ => throw new FormatException($"wrk says '{time}': no time in seconds or less."),
+        };
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
 }

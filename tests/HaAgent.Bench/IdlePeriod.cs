@@ -17,7 +17,8 @@ internal sealed class IdlePeriod
         _before = contender.Nodes.SelectMany(Contender.ProcessesOf).ToDictionary(pid => pid, ProcessUse.Of);
     }
 
-    public static async Task<IdlePeriod> BeginAsync(Contender contender) => new(contender, await contender.CallsAsync());
+    public static async Task<IdlePeriod> BeginAsync(Contender contender) =>
+        new(contender, await contender.CallsAsync());
 
     /// <summary>Notes the contender's figures.</summary>
     /// <returns>Which calls etcd got a minute.</returns>
@@ -28,20 +29,28 @@ internal sealed class IdlePeriod
         var calls = (await _contender.CallsAsync()).Since(_callsBefore);
         var leader = Contender.ProcessesOf(_contender.Leader);
         var guard = leader.Skip(1).ToArray();
-        _contender.Figures.AddRange(
-        [
+        _contender.Figures.AddRange([
             .. Memory(leader, guard),
             Time("Processor time a minute, leader's agent with its guard", leader),
             .. guard.Length > 0 ? [Time("- the guard alone", guard)] : Array.Empty<Figure>(),
             Time("Processor time a minute, all three", now.Keys),
-            new("Wake-ups a second, leader's agent with its guard", leader.Sum(pid => now[pid].WaitsSince(_before[pid])) / during.TotalSeconds, "0.0"),
+            new(
+                "Wake-ups a second, leader's agent with its guard",
+                leader.Sum(pid => now[pid].WaitsSince(_before[pid])) / during.TotalSeconds,
+                "0.0"
+            ),
             new("Threads, leader's agent with its guard", leader.Sum(pid => now[pid].Threads), "0"),
             new("Calls to etcd a minute, all three", calls.All / during.TotalMinutes, "0.0"),
         ]);
         return calls.PerMinute(during);
 
-        Figure Time(string what, IEnumerable<int> processes) => new(
-            what, processes.Sum(pid => (now[pid].Processor - _before[pid].Processor).TotalMilliseconds) / during.TotalMinutes, "0 ms");
+        Figure Time(string what, IEnumerable<int> processes) =>
+            new(
+                what,
+                processes.Sum(pid => (now[pid].Processor - _before[pid].Processor).TotalMilliseconds)
+                    / during.TotalMinutes,
+                "0 ms"
+            );
     }
 
     private IEnumerable<Figure> Memory(IReadOnlyList<int> leader, IReadOnlyList<int> guard)
@@ -56,6 +65,10 @@ internal sealed class IdlePeriod
 
         yield return new("- shared pages divided among their users", all.Proportional, Unit);
         yield return new("- private pages alone", all.Private, Unit);
-        yield return new("Resident memory, a replica's agent with its guard", ProcessMemory.Of(Contender.ProcessesOf(_contender.Replica)).Resident, Unit);
+        yield return new(
+            "Resident memory, a replica's agent with its guard",
+            ProcessMemory.Of(Contender.ProcessesOf(_contender.Replica)).Resident,
+            Unit
+        );
     }
 }

@@ -14,13 +14,23 @@ internal sealed record Patroni(string Name, string Agent, string Ctl)
         var unpacked = await Command.RunAsync(
             Path.Combine(repository, "tests/HaAgent.Bench/patroni.sh"),
             [folder.Path, Path.Combine(repository, "artifacts/patroni")],
-            TimeSpan.FromMinutes(9));
+            TimeSpan.FromMinutes(9)
+        );
         if (unpacked.ExitCode != 0)
         {
             return (null, $"Patroni is left out: {unpacked.Err.TrimEnd().Split('\n')[^1]}");
         }
 
-        var version = (await Command.RunAsync(folder.File("patroni"), ["--version"], TimeSpan.FromMinutes(1))).OrThrow().Out.Trim();
-        return (new Patroni(version.Replace("patroni", "Patroni", StringComparison.Ordinal), folder.File("patroni"), folder.File("patronictl")), "");
+        var version = (await Command.RunAsync(folder.File("patroni"), ["--version"], TimeSpan.FromMinutes(1)))
+            .OrThrow()
+            .Out.Trim();
+        return (
+            new Patroni(
+                version.Replace("patroni", "Patroni", StringComparison.Ordinal),
+                folder.File("patroni"),
+                folder.File("patronictl")
+            ),
+            ""
+        );
     }
 }

@@ -18,9 +18,13 @@ internal sealed record ProcessMemory(double Resident, double Proportional, doubl
 
     private static ProcessMemory Of(int pid)
     {
-        var mebibytes = File.ReadLines($"/proc/{pid}/smaps_rollup").Skip(1) // the first line names the range of addresses
+        var mebibytes = File.ReadLines($"/proc/{pid}/smaps_rollup")
+            .Skip(1) // the first line names the range of addresses
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            .ToDictionary(words => words[0], words => double.Parse(words[1], CultureInfo.InvariantCulture) / KibibytesPerMebibyte);
+            .ToDictionary(
+                words => words[0],
+                words => double.Parse(words[1], CultureInfo.InvariantCulture) / KibibytesPerMebibyte
+            );
         return new(mebibytes["Rss:"], mebibytes["Pss:"], mebibytes["Private_Clean:"] + mebibytes["Private_Dirty:"]);
     }
 }

@@ -16,7 +16,8 @@ internal sealed partial record ProcessUse(TimeSpan Processor, IReadOnlyDictionar
     public static ProcessUse Of(int pid) => new(OwnTime(pid) + TimeOfCommands(pid), WaitsOf(pid));
 
     /// <summary>Wake-ups since then, but for those of threads that have ended.</summary>
-    public long WaitsSince(ProcessUse before) => Waits.Sum(thread => thread.Value - before.Waits.GetValueOrDefault(thread.Key));
+    public long WaitsSince(ProcessUse before) =>
+        Waits.Sum(thread => thread.Value - before.Waits.GetValueOrDefault(thread.Key));
 
     /// <summary>By the processor clock of the process: /proc has the same sum in steps of 10 ms, a quarter of what is measured here.</summary>
     private static TimeSpan OwnTime(int pid)
@@ -44,7 +45,8 @@ internal sealed partial record ProcessUse(TimeSpan Processor, IReadOnlyDictionar
         var waits = new Dictionary<int, long>();
         foreach (var thread in Directory.EnumerateDirectories($"/proc/{pid}/task"))
         {
-            var line = File.ReadLines(Path.Combine(thread, "status")).First(line => line.StartsWith(Title, StringComparison.Ordinal));
+            var line = File.ReadLines(Path.Combine(thread, "status"))
+                .First(line => line.StartsWith(Title, StringComparison.Ordinal));
             waits.Add((int)Number(Path.GetFileName(thread)), Number(line[Title.Length..]));
         }
 

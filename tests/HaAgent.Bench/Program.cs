@@ -21,19 +21,33 @@ return await Interactive.RunAsync(async stop =>
 {
     var repository = AgentBinaries.RepositoryFolder ?? throw new InvalidOperationException("Not run from a checkout.");
     using var folder = TempFolder.Create("patroni");
-    var (patroni, missing) = options.OursAlone ? (null, "Patroni is left out, as asked.") : await Patroni.UnpackAsync(folder, repository).WaitAsync(stop);
-    var version = (await Command.RunAsync(AgentBinaries.Agent, ["--version"], TimeSpan.FromMinutes(1))).OrThrow().Out.Trim();
+    var (patroni, missing) = options.OursAlone
+        ? (null, "Patroni is left out, as asked.")
+        : await Patroni.UnpackAsync(folder, repository).WaitAsync(stop);
+    var version = (await Command.RunAsync(AgentBinaries.Agent, ["--version"], TimeSpan.FromMinutes(1)))
+        .OrThrow()
+        .Out.Trim();
     Console.WriteLine($"Starting three nodes of {version}.");
     await using var ours = await Contender.StartAsync(version, agent: null, AgentBinaries.Ctl, stop);
     Console.WriteLine(patroni is null ? missing : $"Starting three nodes of {patroni.Name}.");
-    await using var other = patroni is null ? null : await Contender.StartAsync(patroni.Name, patroni.Agent, patroni.Ctl, stop);
+    await using var other = patroni is null
+        ? null
+        : await Contender.StartAsync(patroni.Name, patroni.Agent, patroni.Ctl, stop);
 
     var remarks = await new Footprint(other is null ? [ours] : [ours, other], stop).MeasureAsync(options.Idle);
     var table = new Comparison(ours, other);
     Console.WriteLine($"\n{table.Plain()}\n\n{string.Join('\n', remarks)}");
-    var file = Path.Combine(repository, "artifacts", string.Create(CultureInfo.InvariantCulture, $"footprint-{DateTime.UtcNow:yyyyMMdd-HHmmss}.md"));
+    var file = Path.Combine(
+        repository,
+        "artifacts",
+        string.Create(CultureInfo.InvariantCulture, $"footprint-{DateTime.UtcNow:yyyyMMdd-HHmmss}.md")
+    );
     Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-    await File.WriteAllTextAsync(file, $"{table.Markdown()}\n\n{string.Concat(remarks.Select(remark => $"- {remark}\n"))}", stop);
+    await File.WriteAllTextAsync(
+        file,
+        $"{table.Markdown()}\n\n{string.Concat(remarks.Select(remark => $"- {remark}\n"))}",
+        stop
+    );
     Console.WriteLine($"\nThe same as Markdown: {Path.GetRelativePath(repository, file)}");
     return 0;
 });

@@ -16,19 +16,27 @@ internal static class After
 
     public static NodeState Adoption(NodeView seen, Instant? deadline) => seen.State.After(new Adopted(seen, deadline));
 
-    public static NodeState Waking(NodeState state, Instant at) => state.After(new Woken(at, IsEndAsked: false, IsNameTaken: false));
+    public static NodeState Waking(NodeState state, Instant at) =>
+        state.After(new Woken(at, IsEndAsked: false, IsNameTaken: false));
 
     public static NodeState Job(NodeState state, HaSettings settings, JobSpec job, JobResult result, Instant at) =>
         state.After(new JobEnded(job, result, settings, at));
 
-    public static NodeState Job(NodeState state, JobSpec job, JobResult result) => Job(state, HaSettings.Default, job, result, Given.Now);
+    public static NodeState Job(NodeState state, JobSpec job, JobResult result) =>
+        Job(state, HaSettings.Default, job, result, Given.Now);
 
-    public static NodeState Lease(NodeState state, HaSettings settings, StoreRequest request, LeaseAnswer answer, Instant at) =>
-        state.After(new LeaseAnswered(request, answer, settings.Timing, at));
+    public static NodeState Lease(
+        NodeState state,
+        HaSettings settings,
+        StoreRequest request,
+        LeaseAnswer answer,
+        Instant at
+    ) => state.After(new LeaseAnswered(request, answer, settings.Timing, at));
 
     public static NodeState Answer(NodeState state, PeerReading reading) => state.After(new PeerAnswered(reading));
 
-    public static NodeState Restart(NodeView seen, long requestId, TimeSpan? timeout) => seen.State.After(new OperationBegan(Operations.Restart.Of(seen, requestId, timeout)));
+    public static NodeState Restart(NodeView seen, long requestId, TimeSpan? timeout) =>
+        seen.State.After(new OperationBegan(Operations.Restart.Of(seen, requestId, timeout)));
 
     /// <summary>Whose request it was, and how it ended.</summary>
     public static (long RequestId, RestartOutcome? Outcome) LastRestart(this NodeState state) =>

@@ -34,11 +34,22 @@ internal sealed class Given
 
     /// <summary>A switchover whose server is down.</summary>
     public static Switchover Down(
-        NodeName candidate, Lsn final, Timeline timeline, Instant downAt, bool released, bool forShutdown, ImmutableArray<NodeName> streamed) =>
-        new Switchover(candidate, forShutdown).At(released ? SwitchoverStep.Released : SwitchoverStep.Confirming).DownAt(downAt, final, timeline).StreamedTo(streamed);
+        NodeName candidate,
+        Lsn final,
+        Timeline timeline,
+        Instant downAt,
+        bool released,
+        bool forShutdown,
+        ImmutableArray<NodeName> streamed
+    ) =>
+        new Switchover(candidate, forShutdown)
+            .At(released ? SwitchoverStep.Released : SwitchoverStep.Confirming)
+            .DownAt(downAt, final, timeline)
+            .StreamedTo(streamed);
 
     /// <summary>Node <paramref name="self"/>, primary and leader, its lease confirmed at this moment.</summary>
-    public static Given Primary(string self = "a") => new Given(Base(self)).Running(inRecovery: false).WithLease(TimeSpan.Zero).LeadBy(self);
+    public static Given Primary(string self = "a") =>
+        new Given(Base(self)).Running(inRecovery: false).WithLease(TimeSpan.Zero).LeadBy(self);
 
     /// <summary>Node <paramref name="self"/>, streaming from the leader a.</summary>
     public static Given Replica(string self = "b") => new Given(Base(self)).Running(inRecovery: true).LeadBy("a");
@@ -56,7 +67,8 @@ internal sealed class Given
 
     public Given State(Func<NodeState, NodeState> change) => With(v => v with { State = change(v.State) });
 
-    public Given WithoutWatchdog() => Guard(g => g with { WatchdogProblem = "/dev/watchdog: No such file or directory" });
+    public Given WithoutWatchdog() =>
+        Guard(g => g with { WatchdogProblem = "/dev/watchdog: No such file or directory" });
 
     public Given Guard(Func<GuardReading, GuardReading> change) => With(v => v with { Guard = change(v.Guard) });
 
@@ -64,7 +76,8 @@ internal sealed class Given
 
     public Given Paused() => Settings(s => s with { Pause = true }).State(s => s.With(new() { WasPaused = true }));
 
-    public Given Store(Func<ClusterState, ClusterState> change) => With(v => v with { Dcs = new DcsReading.Answered(change(v.Cluster!), v.At) });
+    public Given Store(Func<ClusterState, ClusterState> change) =>
+        With(v => v with { Dcs = new DcsReading.Answered(change(v.Cluster!), v.At) });
 
     public Given StoreSilent() => With(v => v with { Dcs = new DcsReading.Silent(DcsFailure.TimedOut) });
 
@@ -92,66 +105,104 @@ internal sealed class Given
 
     public Given ObtainedBy(LockOrigin origin) => State(s => s.With(new() { Origin = origin }));
 
-    private Given WithStoppedPrimaries(string except) => Store(c => c with
-    {
-        Members = [.. c.Members.Select(m =>
-            m.IsPrimaryByRole && m.Name.Value != except ? m with { State = "stopped" } : m)],
-    });
-
-    public Given Directory(DataDirectory directory) => With(v => v with { Postgres = v.Postgres with { Directory = directory } });
-
-    public Given Running(bool inRecovery, ulong position = 0x5000000) => With(v => v with
-    {
-        Postgres = v.Postgres with
-        {
-            Process = new ServerProcess.Running(4711, v.At - TimeSpan.FromHours(1)),
-            Directory = ((DataDirectory.Initialized)v.Postgres.Directory) with { State = inRecovery ? ControlState.InArchiveRecovery : ControlState.InProduction, HasStandbySignal = inRecovery },
-            Sql = new SqlReading.Answered
+    private Given WithStoppedPrimaries(string except) =>
+        Store(c =>
+            c with
             {
-                AskedAt = v.At,
-                InRecovery = inRecovery,
-                Timeline = new(1),
-                Flushed = inRecovery ? default : new(position),
-                Received = inRecovery ? new(position) : default,
-                Replayed = inRecovery ? new(position) : default,
-                ReplicationState = inRecovery ? "streaming" : null,
-            },
-        },
-        State = v.State.With(new() { RoleEstablished = true, LocalRole = inRecovery ? LocalRole.Replica : LocalRole.Primary }),
-    });
+                Members =
+                [
+                    .. c.Members.Select(m =>
+                        m.IsPrimaryByRole && m.Name.Value != except ? m with { State = "stopped" } : m
+                    ),
+                ],
+            }
+        );
+
+    public Given Directory(DataDirectory directory) =>
+        With(v => v with { Postgres = v.Postgres with { Directory = directory } });
+
+    public Given Running(bool inRecovery, ulong position = 0x5000000) =>
+        With(v =>
+            v with
+            {
+                Postgres = v.Postgres with
+                {
+                    Process = new ServerProcess.Running(4711, v.At - TimeSpan.FromHours(1)),
+                    Directory = ((DataDirectory.Initialized)v.Postgres.Directory) with
+                    {
+                        State = inRecovery ? ControlState.InArchiveRecovery : ControlState.InProduction,
+                        HasStandbySignal = inRecovery,
+                    },
+                    Sql = new SqlReading.Answered
+                    {
+                        AskedAt = v.At,
+                        InRecovery = inRecovery,
+                        Timeline = new(1),
+                        Flushed = inRecovery ? default : new(position),
+                        Received = inRecovery ? new(position) : default,
+                        Replayed = inRecovery ? new(position) : default,
+                        ReplicationState = inRecovery ? "streaming" : null,
+                    },
+                },
+                State = v.State.With(
+                    new() { RoleEstablished = true, LocalRole = inRecovery ? LocalRole.Replica : LocalRole.Primary }
+                ),
+            }
+        );
 
     /// <summary>If it answers.</summary>
-    public Given ReplayPaused(bool paused = true) => With(v => v.Postgres.Sql is SqlReading.Answered sql
-        ? v with { Postgres = v.Postgres with { Sql = sql with { ReplayPaused = paused } } }
-        : v);
+    public Given ReplayPaused(bool paused = true) =>
+        With(v =>
+            v.Postgres.Sql is SqlReading.Answered sql
+                ? v with
+                {
+                    Postgres = v.Postgres with { Sql = sql with { ReplayPaused = paused } },
+                }
+                : v
+        );
 
-    public Given NotAnswering() => With(v => v with { Postgres = v.Postgres with { Sql = new SqlReading.Unknown("no answer in time") } });
+    public Given NotAnswering() =>
+        With(v => v with { Postgres = v.Postgres with { Sql = new SqlReading.Unknown("no answer in time") } });
 
-    public Given StartingUp() => With(v => v with { Postgres = v.Postgres with { Sql = new SqlReading.Rejecting(v.At) } });
+    public Given StartingUp() =>
+        With(v => v with { Postgres = v.Postgres with { Sql = new SqlReading.Rejecting(v.At) } });
 
     /// <summary>A lease of 30 s whose renewal was sent so long ago.</summary>
-    public Given WithLease(TimeSpan sentAgo) => With(v => v with
-    {
-        State = v.State.With(new()
-        {
-            Authority = new NodeAuthority.Lease(LeaseTimes.From(v.At - sentAgo, TimeSpan.FromSeconds(30))),
-            RenewAt = v.At - sentAgo + TimeSpan.FromSeconds(10),
-            Origin = LockOrigin.Incumbent,
-        }),
-    });
+    public Given WithLease(TimeSpan sentAgo) =>
+        With(v =>
+            v with
+            {
+                State = v.State.With(
+                    new()
+                    {
+                        Authority = new NodeAuthority.Lease(LeaseTimes.From(v.At - sentAgo, TimeSpan.FromSeconds(30))),
+                        RenewAt = v.At - sentAgo + TimeSpan.FromSeconds(10),
+                        Origin = LockOrigin.Incumbent,
+                    }
+                ),
+            }
+        );
 
     /// <summary>The store was told which number the next timeline will have.</summary>
-    public Given WithReservedTimeline(uint number = 2) => Store(c => c with { Timelines = c.Timelines with { Highest = new(number) } })
-        .State(s => s.With(new() { ReservedTimeline = new(number) }));
+    public Given WithReservedTimeline(uint number = 2) =>
+        Store(c => c with { Timelines = c.Timelines with { Highest = new(number) } })
+            .State(s => s.With(new() { ReservedTimeline = new(number) }));
 
     /// <summary>The members' word of 30 s, asked for so long ago.</summary>
-    public Given WithConsent(TimeSpan sentAgo) => WithAuthority(new NodeAuthority.Consent(LeaseTimes.From(_view.At - sentAgo, TimeSpan.FromSeconds(30))));
+    public Given WithConsent(TimeSpan sentAgo) =>
+        WithAuthority(new NodeAuthority.Consent(LeaseTimes.From(_view.At - sentAgo, TimeSpan.FromSeconds(30))));
 
     /// <summary><c>failsafe_mode</c>, with the list of members that a leader has written under its present key.</summary>
     public Given Failsafe(params string[] listed)
     {
-        var members = listed.ToImmutableSortedDictionary(name => name, name => $"http://{name}:8008/patroni", StringComparer.Ordinal);
-        return Settings(s => s with { Failsafe = true }).State(s => s.With(new() { Listed = members })).Store(c => c with { Failsafe = members });
+        var members = listed.ToImmutableSortedDictionary(
+            name => name,
+            name => $"http://{name}:8008/patroni",
+            StringComparer.Ordinal
+        );
+        return Settings(s => s with { Failsafe = true })
+            .State(s => s.With(new() { Listed = members }))
+            .Store(c => c with { Failsafe = members });
     }
 
     /// <summary>This node has promised a to lead nowhere for so long from now.</summary>
@@ -161,17 +212,41 @@ internal sealed class Given
     public Given WithAuthority(NodeAuthority authority) => State(m => m.With(new() { Authority = authority }));
 
     /// <summary>The whole cluster follows a primary outside of it; its leader is no primary.</summary>
-    public Given OfStandbyCluster(string address = "10.9.9.9:5432") => Settings(s => s with { Standby = new(address, Slot: null) })
-        .Store(c => c with { Members = [.. c.Members.Select(m => m.Name == c.LeaderName ? m with { Role = "standby_leader" } : m)] });
+    public Given OfStandbyCluster(string address = "10.9.9.9:5432") =>
+        Settings(s => s with { Standby = new(address, Slot: null) })
+            .Store(c =>
+                c with
+                {
+                    Members =
+                    [
+                        .. c.Members.Select(m => m.Name == c.LeaderName ? m with { Role = "standby_leader" } : m),
+                    ],
+                }
+            );
 
     /// <summary>There is a <c>pre_promote</c> script.</summary>
     public Given AskingBeforeAPromotion() =>
-        Settings(s => s with { Commands = OperatorCommands.Read(new JsonObject { ["pre_promote"] = "ask" }, null, []) });
+        Settings(s =>
+            s with
+            {
+                Commands = OperatorCommands.Read(new JsonObject { ["pre_promote"] = "ask" }, null, []),
+            }
+        );
 
     /// <summary>A synchronous mode, and what the last leader has left in <c>/sync</c>.</summary>
     /// <param name="standbys">Without the leader, which is <c>a</c>.</param>
     public Given Synchronous(int quorum, params string[] standbys) =>
-        Settings(s => s with { Sync = new(quorum > 0 ? SyncMode.Quorum : SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null) })
+        Settings(s =>
+                s with
+                {
+                    Sync = new(
+                        quorum > 0 ? SyncMode.Quorum : SyncMode.On,
+                        IsStrict: false,
+                        NodeCount: 1,
+                        MaximumLag: null
+                    ),
+                }
+            )
             .Store(c => c with { Sync = new(new("a"), quorum, [.. standbys], new(98)) });
 
     public Given Tags(Func<Tags, Tags> change) => Settings(s => s with { Tags = change(s.Tags) });
@@ -180,25 +255,44 @@ internal sealed class Given
         Store(c => c with { Failover = new(new(leader), new(candidate), null, new(99)) });
 
     /// <summary>The answer of a peer, asked at this moment.</summary>
-    public Given Says(string peer, ulong position, bool inRecovery = true, Func<Tags, Tags>? tags = null, uint timeline = 1, bool paused = false, Func<PeerAnswer.Answered, PeerAnswer.Answered>? change = null)
+    public Given Says(
+        string peer,
+        ulong position,
+        bool inRecovery = true,
+        Func<Tags, Tags>? tags = null,
+        uint timeline = 1,
+        bool paused = false,
+        Func<PeerAnswer.Answered, PeerAnswer.Answered>? change = null
+    )
     {
         var answer = new PeerAnswer.Answered(
-            inRecovery, new(position), new(timeline), tags is null ? Core.Settings.Tags.None : tags(Core.Settings.Tags.None), false, "running", inRecovery ? "replica" : "primary")
-        { ReplayPaused = paused };
+            inRecovery,
+            new(position),
+            new(timeline),
+            tags is null ? Core.Settings.Tags.None : tags(Core.Settings.Tags.None),
+            false,
+            "running",
+            inRecovery ? "replica" : "primary"
+        )
+        {
+            ReplayPaused = paused,
+        };
         return Says(peer, change?.Invoke(answer) ?? answer);
     }
 
-    public Given SaysNothing(string peer, PeerSilence why = PeerSilence.TimedOut) => Says(peer, new PeerAnswer.Unreachable(why));
+    public Given SaysNothing(string peer, PeerSilence why = PeerSilence.TimedOut) =>
+        Says(peer, new PeerAnswer.Unreachable(why));
 
     public Given Loss(bool? byExpiry = true, bool early = false, string leader = "a") =>
         NobodyLeads().State(s => s.With(new() { Loss = new(Now, new(leader), byExpiry, early) }));
 
-    public Given Job(JobSpec spec, PermitKind? permit = null) => With(v => v with { Job = new(1, spec, v.At, "", permit, false) });
+    public Given Job(JobSpec spec, PermitKind? permit = null) =>
+        With(v => v with { Job = new(1, spec, v.At, "", permit, false) });
 
-    public Given Asked(OperatorRequest request) => With(v => v with { Requests = [new RequestView(1, request, v.At, false)] });
+    public Given Asked(OperatorRequest request) =>
+        With(v => v with { Requests = [new RequestView(1, request, v.At, false)] });
 
-    private Given Says(string peer, PeerAnswer answer) =>
-        State(m => After.Answer(m, new(new(peer), Now, answer)));
+    private Given Says(string peer, PeerAnswer answer) => State(m => After.Answer(m, new(new(peer), Now, answer)));
 
     private static NodeView Base(string self)
     {
@@ -211,8 +305,13 @@ internal sealed class Given
             Leader = new(new("a"), new(10), 77, 10),
         };
         var directory = new DataDirectory.Initialized(
-            SystemId, ControlState.ShutDownInRecovery, new(new(1), Here),
-            HasStandbySignal: true, HasBackupLabel: false, Unfinished: false)
+            SystemId,
+            ControlState.ShutDownInRecovery,
+            new(new(1), Here),
+            HasStandbySignal: true,
+            HasBackupLabel: false,
+            Unfinished: false
+        )
         {
             WalEnd = new(new(1), Here),
         };
@@ -221,11 +320,23 @@ internal sealed class Given
             Now,
             new DcsReading.Answered(cluster, Now),
             new PostgresReading(directory, new ServerProcess.None(), new SqlReading.Unknown("not running"), 150018),
-            HaSettings.Default with { MayBootstrap = true },
-            new NodeState().With(new() { RenewAt = self == "a" ? Instant.Never : default, LastLed = cluster, LeaderSignAt = Now, ReloadsTold = 0 }),
+            HaSettings.Default with
+            {
+                MayBootstrap = true,
+            },
+            new NodeState().With(
+                new()
+                {
+                    RenewAt = self == "a" ? Instant.Never : default,
+                    LastLed = cluster,
+                    LeaderSignAt = Now,
+                    ReloadsTold = 0,
+                }
+            ),
             Job: null,
             Requests: [],
-            Dice: 0)
+            Dice: 0
+        )
         {
             Utc = Today,
         };
@@ -233,16 +344,22 @@ internal sealed class Given
 
     /// <summary>These slots are on the local server, and no others.</summary>
     public Given Slots(params IEnumerable<SlotReading> present) =>
-        With(v => v with { Postgres = v.Postgres with { Sql = (SqlReading.Answered)v.Postgres.Sql with { Slots = [.. present] } } });
+        With(v =>
+            v with
+            {
+                Postgres = v.Postgres with { Sql = (SqlReading.Answered)v.Postgres.Sql with { Slots = [.. present] } },
+            }
+        );
 
-    public static Member Member(string name, string role) => new()
-    {
-        Name = new(name),
-        ConnUrl = $"postgres://10.0.0.1:5432/{name}",
-        ApiUrl = $"http://{name}:8008/patroni",
-        State = "running",
-        Role = role,
-        Timeline = new(1),
-        Position = Here,
-    };
+    public static Member Member(string name, string role) =>
+        new()
+        {
+            Name = new(name),
+            ConnUrl = $"postgres://10.0.0.1:5432/{name}",
+            ApiUrl = $"http://{name}:8008/patroni",
+            State = "running",
+            Role = role,
+            Timeline = new(1),
+            Position = Here,
+        };
 }

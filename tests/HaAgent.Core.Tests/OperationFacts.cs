@@ -7,13 +7,17 @@ namespace HaAgent.Core.Tests;
 /// <summary>Operations that are under way, without the events that would lead there.</summary>
 internal static class OperationFacts
 {
-    public static Bootstrap At(this Bootstrap bootstrap, BootstrapStep step) => StateFacts.Changed(bootstrap, nameof(Bootstrap.Step), step);
+    public static Bootstrap At(this Bootstrap bootstrap, BootstrapStep step) =>
+        StateFacts.Changed(bootstrap, nameof(Bootstrap.Step), step);
 
-    public static Restart Stopped(this Restart restart, bool isStopped) => StateFacts.Changed(restart, nameof(Restart.IsStopped), isStopped);
+    public static Restart Stopped(this Restart restart, bool isStopped) =>
+        StateFacts.Changed(restart, nameof(Restart.IsStopped), isStopped);
 
-    public static Restart WithPid(this Restart restart, int pid) => StateFacts.Changed(restart, nameof(Restart.Pid), pid);
+    public static Restart WithPid(this Restart restart, int pid) =>
+        StateFacts.Changed(restart, nameof(Restart.Pid), pid);
 
-    public static Switchover At(this Switchover switchover, SwitchoverStep step) => StateFacts.Changed(switchover, nameof(Switchover.Step), step);
+    public static Switchover At(this Switchover switchover, SwitchoverStep step) =>
+        StateFacts.Changed(switchover, nameof(Switchover.Step), step);
 
     public static Switchover DownAt(this Switchover switchover, Instant at, Lsn final, Timeline timeline)
     {
@@ -22,5 +26,6 @@ internal static class OperationFacts
         return StateFacts.Changed(switchover, nameof(Switchover.Timeline), timeline);
     }
 
-    public static Switchover StreamedTo(this Switchover switchover, ImmutableArray<NodeName> standbys) => StateFacts.Changed(switchover, nameof(Switchover.Streamed), standbys);
+    public static Switchover StreamedTo(this Switchover switchover, ImmutableArray<NodeName> standbys) =>
+        StateFacts.Changed(switchover, nameof(Switchover.Streamed), standbys);
 }

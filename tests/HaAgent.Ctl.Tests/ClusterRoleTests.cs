@@ -19,18 +19,35 @@ public class Demote_cluster
         });
         cluster.BeforeRead(seen => seen["members/n0"] = Given.Replica("10.0.0.1"));
         var run = await new Call(cluster) { Input = "y\n" }.RunAsync(
-            "demote-cluster", "batman", "--host", "10.9.9.9", "--port", "5433", "--restore-command", "cp", "--primary-slot-name", "s");
+            "demote-cluster",
+            "batman",
+            "--host",
+            "10.9.9.9",
+            "--port",
+            "5433",
+            "--restore-command",
+            "cp",
+            "--primary-slot-name",
+            "s"
+        );
 
         Assert.Equal(
-            ["""PATCH /config {"standby_cluster":{"host":"10.9.9.9","port":5433,"restore_command":"cp","primary_slot_name":"s"}}"""],
-            leader.Asked);
+            [
+                """PATCH /config {"standby_cluster":{"host":"10.9.9.9","port":5433,"restore_command":"cp","primary_slot_name":"s"}}""",
+            ],
+            leader.Asked
+        );
         Assert.StartsWith("Current cluster topology\n+ Cluster: batman ", run.Out, Ordinal);
-        Assert.Contains("""
+        Assert.Contains(
+            """
             Are you sure you want to demote batman cluster? [y/N]: 2023-09-13 17:30:15 cluster is unlocked: True, leader role: None, leader state: None, previous leader state: 'running'
             2023-09-13 17:30:15 cluster is unlocked: False, leader role: standby_leader, leader state: running, previous leader state: 'stopped'
             2023-09-13 17:30:15 cluster is successfully demoted
             + Cluster: batman 
-            """.TrimEnd('\n'), run.Out, Ordinal);
+            """.TrimEnd('\n'),
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
     }
 
@@ -41,12 +58,17 @@ public class Demote_cluster
     public async Task Is_refused_in_one_sentence(string error, string input, params string[] words)
     {
         await using var leader = new RestMember();
-        var run = await new Call(Given.Three(leader.Url)) { Input = input }.RunAsync(["demote-cluster", "batman", .. words]);
+        var run = await new Call(Given.Three(leader.Url)) { Input = input }.RunAsync([
+            "demote-cluster",
+            "batman",
+            .. words,
+        ]);
         Assert.Equal((1, $"Error: {error}\n"), (run.Code, run.Error));
         Assert.Empty(leader.Asked);
     }
 
-    private static string Standby(string host) => Given.Replica(host).Replace("\"replica\"", "\"standby_leader\"", Ordinal);
+    private static string Standby(string host) =>
+        Given.Replica(host).Replace("\"replica\"", "\"standby_leader\"", Ordinal);
 }
 
 public class Promote_cluster
@@ -62,11 +84,15 @@ public class Promote_cluster
         cluster.BeforeRead(seen => seen["members/n0"] = Given.Primary("10.0.0.1", leader.Url));
         var run = await new Call(cluster).RunAsync("promote-cluster", "batman", "--force");
         Assert.Equal(["POST /check-promotion", """PATCH /config {"standby_cluster":null}"""], leader.Asked);
-        Assert.Contains("""
+        Assert.Contains(
+            """
             2023-09-13 17:30:15 cluster is unlocked: False, leader role: standby_leader, leader state: running
             2023-09-13 17:30:15 cluster is successfully promoted
             + Cluster: batman 
-            """.TrimEnd('\n'), run.Out, Ordinal);
+            """.TrimEnd('\n'),
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
     }
 
@@ -90,7 +116,14 @@ public class Promote_cluster
         var cluster = Standby(leader.Url);
         cluster["config"] = """{"standby_cluster":{"host":"x"},"pause":true}""";
         var run = await new Call(cluster).RunAsync("promote-cluster", "batman", "--force");
-        Assert.Equal((1, "", "Error: Maintenance mode is on, and no member changes its role in it. End it first: haagentctl resume\n"), (run.Code, run.Out, run.Error));
+        Assert.Equal(
+            (
+                1,
+                "",
+                "Error: Maintenance mode is on, and no member changes its role in it. End it first: haagentctl resume\n"
+            ),
+            (run.Code, run.Out, run.Error)
+        );
         Assert.Empty(leader.Asked);
     }
 
@@ -104,8 +137,12 @@ public class Promote_cluster
     [Fact]
     public async Task Says_so_when_the_leader_cannot_be_reached()
     {
-        var run = await new Call(Standby(RestMember.Nobody))
-            .RunAsync("promote-cluster", "batman", "--force", "--accept-data-loss");
+        var run = await new Call(Standby(RestMember.Nobody)).RunAsync(
+            "promote-cluster",
+            "batman",
+            "--force",
+            "--accept-data-loss"
+        );
         Assert.Equal(1, run.Code);
         Assert.StartsWith("Error: Failed to promote batman cluster: ", run.Error, Ordinal);
     }

@@ -29,11 +29,19 @@ public class Completion
         var script = folder.Write("completion", (await new Call().RunAsync("completion", "bash")).Out);
         folder.Write("NAMED FILE", "");
         var words = string.Join(' ', typed.Split(' ').Select(word => $"'{word}'"));
-        var run = await Command.RunAsync("bash", ["--norc", "-c", $$"""
-            cd '{{folder.Path}}' && source '{{script}}' || exit
-            COMP_WORDS=(haagentctl {{words}}) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
-            _haagentctl && complete -p haagentctl >/dev/null && echo "${COMPREPLY[@]}"
-            """], Soon);
+        var run = await Command.RunAsync(
+            "bash",
+            [
+                "--norc",
+                "-c",
+                $$"""
+                cd '{{folder.Path}}' && source '{{script}}' || exit
+                COMP_WORDS=(haagentctl {{words}}) COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+                _haagentctl && complete -p haagentctl >/dev/null && echo "${COMPREPLY[@]}"
+                """,
+            ],
+            Soon
+        );
         Assert.Equal((0, ""), (run.ExitCode, run.Err));
         Assert.Equal(offered, run.Out.TrimEnd('\n'));
     }
@@ -49,10 +57,16 @@ public class Completion
         Assert.All(CommandTable.All.Select(command => command.Spec), spec =>
         {
             Assert.Contains(spec.Name, script, Ordinal);
-            Assert.All(
-                spec.Options.SelectMany(option => option.Names),
-                name => Assert.Contains(shell == "fish" ? $"-{(name.Length > 2 ? "l" : "s")} {name.TrimStart('-')} " : name, script, Ordinal));
-            Assert.All(spec.Arguments.SelectMany(argument => argument.Choices), choice => Assert.Contains(choice, script, Ordinal));
+            Assert.All(spec.Options.SelectMany(option => option.Names), name =>
+                Assert.Contains(
+                    shell == "fish" ? $"-{(name.Length > 2 ? "l" : "s")} {name.TrimStart('-')} " : name,
+                    script,
+                    Ordinal
+                )
+            );
+            Assert.All(spec.Arguments.SelectMany(argument => argument.Choices), choice =>
+                Assert.Contains(choice, script, Ordinal)
+            );
         });
         var other = (await new Call { Program = "patronictl" }.RunAsync("completion", shell)).Out;
         Assert.DoesNotContain("haagentctl", other.Replace("_haagentctl", "", Ordinal), Ordinal); // but for the function's name

@@ -19,8 +19,13 @@ public sealed class The_configuration : IDisposable
     {
         var run = await RunAsync("-c", "/nowhere.yaml", "list", "batman");
         Assert.Equal(
-            (1, "", "Error: Provided config file /nowhere.yaml not existing or no read rights. Check the -c/--config-file parameter\n"),
-            (run.Code, run.Out, run.Error));
+            (
+                1,
+                "",
+                "Error: Provided config file /nowhere.yaml not existing or no read rights. Check the -c/--config-file parameter\n"
+            ),
+            (run.Code, run.Out, run.Error)
+        );
     }
 
     [Theory]
@@ -30,7 +35,11 @@ public sealed class The_configuration : IDisposable
     {
         _environment[variable] = "/nowhere.yaml";
         var run = await RunAsync("list", "batman");
-        Assert.StartsWith("Error: Provided config file /nowhere.yaml not existing or no read rights.", run.Error, Ordinal);
+        Assert.StartsWith(
+            "Error: Provided config file /nowhere.yaml not existing or no read rights.",
+            run.Error,
+            Ordinal
+        );
         Assert.Equal(1, run.Code);
     }
 
@@ -43,7 +52,10 @@ public sealed class The_configuration : IDisposable
 
     [Theory]
     [InlineData("consul: {host: '127.0.0.1:8500'}", "names consul:")]
-    [InlineData("zookeeper: {hosts: ['127.0.0.1:2181']}\nkubernetes: {labels: {a: b}}", "names kubernetes and zookeeper:")]
+    [InlineData(
+        "zookeeper: {hosts: ['127.0.0.1:2181']}\nkubernetes: {labels: {a: b}}",
+        "names kubernetes and zookeeper:"
+    )]
     [InlineData("etcd3: {}", "The section etcd3 is there, but it holds no settings.")]
     public async Task Of_another_store_is_named_with_what_to_do(string section, string expected)
     {
@@ -119,9 +131,16 @@ public sealed class The_configuration : IDisposable
     private CtlSettings Load(string? file = null)
     {
         var log = new CtlLog(TextWriter.Null, TimeProvider.System, _ => null);
-        return new ConfiguredSources(_environment, TimeProvider.System).LoadSettings(new(file, DcsUrl: null, Insecure: false), log);
+        return new ConfiguredSources(_environment, TimeProvider.System).LoadSettings(
+            new(file, DcsUrl: null, Insecure: false),
+            log
+        );
     }
 
     private Task<Outcome> RunAsync(params string[] words) =>
-        new Call { Sources = new ConfiguredSources(_environment, TimeProvider.System), Environment = _environment }.RunAsync(words);
+        new Call
+        {
+            Sources = new ConfiguredSources(_environment, TimeProvider.System),
+            Environment = _environment,
+        }.RunAsync(words);
 }

@@ -14,7 +14,8 @@ public class DemoteClusterTests
         cluster.BeforeRead(_ => { });
         cluster.BeforeRead(seen => seen["config"] = """{"ttl":40}""");
         cluster.BeforeRead(seen =>
-            seen["members/n0"] = Given.Primary("10.0.0.1").Replace("\"primary\"", "\"standby_leader\"", Ordinal));
+            seen["members/n0"] = Given.Primary("10.0.0.1").Replace("\"primary\"", "\"standby_leader\"", Ordinal)
+        );
 
         var run = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", "10.9.9.9", "--force");
 

@@ -22,7 +22,8 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
     {
         await WriteRealClusterAsync();
         var run = await RunAsync("list", "batman");
-        Assert.Equal("""
+        Assert.Equal(
+            """
             + Cluster: batman (7710413840860529352) ---------+----+-------------+-----+------------+-----+-----------------+-----------------------------+-----------------+
             | Member | Host     | Role           | State     | TL | Receive LSN | Lag | Replay LSN | Lag | Pending restart | Pending restart reason      | Tags            |
             +--------+----------+----------------+-----------+----+-------------+-----+------------+-----+-----------------+-----------------------------+-----------------+
@@ -37,7 +38,9 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
                                 from: n1
                                   to: n0
 
-            """, run.Out);
+            """,
+            run.Out
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
     }
 
@@ -55,13 +58,23 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
         var run = await RunAsync("edit-config", "batman", "-q", "--force", "-s", "pause=true", "-s", "slots=null");
         Assert.Equal((0, "Configuration changed\n"), (run.Code, run.Out));
         var changed = Config.Replace(
-            ""","slots":{"perm1":{"type":"physical"},"lslot":{"type":"logical","database":"postgres","plugin":"pgoutput"}}""", "", Ordinal);
+            ""","slots":{"perm1":{"type":"physical"},"lslot":{"type":"logical","database":"postgres","plugin":"pgoutput"}}""",
+            "",
+            Ordinal
+        );
         Assert.Equal(changed[..^1] + ",\"pause\":true}", await GetAsync("config"));
 
         using var folder = new TemporaryFolder();
         var editor = folder.Script(
-            "editor", $"sed -i s/20/40/ \"$1\"; etcdctl --endpoints {_etcd.Hosts} put /service/batman/config '{Given.Timing}' >/dev/null");
-        var late = await RunAsync(new Dictionary<string, string> { ["EDITOR"] = editor }, "edit-config", "batman", "--force");
+            "editor",
+            $"sed -i s/20/40/ \"$1\"; etcdctl --endpoints {_etcd.Hosts} put /service/batman/config '{Given.Timing}' >/dev/null"
+        );
+        var late = await RunAsync(
+            new Dictionary<string, string> { ["EDITOR"] = editor },
+            "edit-config",
+            "batman",
+            "--force"
+        );
         Assert.Equal((1, "Error: Config modification aborted due to concurrent changes\n"), (late.Code, late.Error));
         Assert.Equal(Given.Timing, await GetAsync("config"));
     }
@@ -100,7 +113,11 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
         _etcd.Members[0].Freeze();
         var run = await RunAsync("list", "batman");
         Assert.Equal((1, ""), (run.Code, run.Out));
-        Assert.StartsWith($"Error: Cannot read the cluster from etcd at {_etcd.Hosts}: check that it runs", run.Error, Ordinal);
+        Assert.StartsWith(
+            $"Error: Cannot read the cluster from etcd at {_etcd.Hosts}: check that it runs",
+            run.Error,
+            Ordinal
+        );
     }
 
     private async Task WriteRealClusterAsync()
@@ -110,17 +127,26 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
         await PutAsync("config", Config);
         await PutAsync("leader", "n0");
         await PutAsync("members/n0", Given.Primary("10.0.0.1", Api, ""","tags":{"datacenter":"dc1"}"""));
-        await PutAsync("members/n1", Given.Replica("10.0.0.2", Api, more: ""","tags":{"clonefrom":true,"datacenter":"dc1"}"""));
-        await PutAsync("members/n2",
-            """{"conn_url":"postgres://10.0.0.3:5432/postgres","api_url":"http://127.0.0.1:1/patroni","state":"running","role":"replica","version":"4.1.4","tags":{"datacenter":"dc1"},"pending_restart":true,"pending_restart_reason":{"wal_level":{"old_value":"replica","new_value":"logical"}},"xlog_location":67108960,"replay_lsn":67108960,"timeline":1}""");
+        await PutAsync(
+            "members/n1",
+            Given.Replica("10.0.0.2", Api, more: ""","tags":{"clonefrom":true,"datacenter":"dc1"}""")
+        );
+        await PutAsync(
+            "members/n2",
+            """{"conn_url":"postgres://10.0.0.3:5432/postgres","api_url":"http://127.0.0.1:1/patroni","state":"running","role":"replica","version":"4.1.4","tags":{"datacenter":"dc1"},"pending_restart":true,"pending_restart_reason":{"wal_level":{"old_value":"replica","new_value":"logical"}},"xlog_location":67108960,"replay_lsn":67108960,"timeline":1}"""
+        );
         await PutAsync("failover", """{"leader":"n1","member":"n0","scheduled_at":"2026-11-21T00:14:25+00:00"}""");
         await PutAsync("sync", """{"leader":"n0","quorum":1,"sync_standby":"n1"}""");
         await PutAsync("history", "[]");
-        await PutAsync("status", """{"optime":67108960,"slots":{"n1":67108960,"n2":67108960,"n0":67108960},"retain_slots":["n0","n1","n2"]}""");
+        await PutAsync(
+            "status",
+            """{"optime":67108960,"slots":{"n1":67108960,"n2":67108960,"n0":67108960},"retain_slots":["n0","n1","n2"]}"""
+        );
         await PutAsync("failsafe", """{"n0":"http://10.0.0.1:8008/patroni"}""");
     }
 
-    private Task<string> PutAsync(string key, string value) => EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/" + key, value);
+    private Task<string> PutAsync(string key, string value) =>
+        EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/" + key, value);
 
     private async Task<string> GetAsync(string key) =>
         (await EtcdCtl.RunAsync(_etcd.Hosts, "get", "--print-value-only", "/service/batman/" + key)).TrimEnd('\n');
@@ -134,6 +160,11 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
     {
         environment["PATRONI_ETCD3_HOSTS"] = _etcd.Hosts;
         environment["HOME"] = "/nowhere";
-        return new Call { Sources = new ConfiguredSources(environment, TimeProvider.System), Environment = environment, Input = input }.RunAsync(words);
+        return new Call
+        {
+            Sources = new ConfiguredSources(environment, TimeProvider.System),
+            Environment = environment,
+            Input = input,
+        }.RunAsync(words);
     }
 }

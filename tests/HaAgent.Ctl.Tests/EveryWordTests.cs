@@ -7,10 +7,16 @@ namespace HaAgent.Ctl.Tests;
 /// <summary>Each way in which a word of any command can be wrong.</summary>
 public class Every_word_of_every_command
 {
-    public static TheoryData<string, string> Wrong => [.. CommandTable.All
-        .SelectMany(command => OfOptions(command.Spec).Concat(OfArguments(command.Spec))
-            .Select(fault => ($"{command.Spec.Name} {fault.Words}", fault.Sentence)))
-        .Concat(OfOptions(CommonOptions.Global))];
+    public static TheoryData<string, string> Wrong =>
+        [
+            .. CommandTable
+                .All.SelectMany(command =>
+                    OfOptions(command.Spec)
+                        .Concat(OfArguments(command.Spec))
+                        .Select(fault => ($"{command.Spec.Name} {fault.Words}", fault.Sentence))
+                )
+                .Concat(OfOptions(CommonOptions.Global)),
+        ];
 
     [Theory]
     [MemberData(nameof(Wrong))]
@@ -24,10 +30,13 @@ public class Every_word_of_every_command
 
     private static IEnumerable<(string Words, string Sentence)> OfOptions(CommandSpec spec)
     {
-        var arguments = string.Concat(spec.Arguments
-            .Where(argument => argument.Count == ArgumentCount.One)
-            .Select(argument => (argument.Choices.Length > 0 ? argument.Choices[0] : "batman") + " "));
-        return OfOptions(spec.Options).Append(("--nonsense", "No such option: --nonsense")).Append(("-?", "No such option: -?"))
+        var arguments = string.Concat(
+            spec.Arguments.Where(argument => argument.Count == ArgumentCount.One)
+                .Select(argument => (argument.Choices.Length > 0 ? argument.Choices[0] : "batman") + " ")
+        );
+        return OfOptions(spec.Options)
+            .Append(("--nonsense", "No such option: --nonsense"))
+            .Append(("-?", "No such option: -?"))
             .Select(fault => (arguments + fault.Item1, fault.Item2));
     }
 
@@ -51,12 +60,16 @@ public class Every_word_of_every_command
                 {
                     OptionKind.Integer => "'1.5' is not a valid integer.",
                     OptionKind.Number => "'1.5s' is not a valid float.",
-                    OptionKind.Choice => $"'1.5' is not one of {string.Join(", ", option.Choices.Select(choice => $"'{choice}'"))}.",
+                    OptionKind.Choice =>
+                        $"'1.5' is not one of {string.Join(", ", option.Choices.Select(choice => $"'{choice}'"))}.",
                     _ => null,
                 };
                 if (fault is not null)
                 {
-                    yield return ($"{name} {(option.Kind == OptionKind.Number ? "1.5s" : "1.5")}", $"Invalid value for {all}: {fault}");
+                    yield return (
+                        $"{name} {(option.Kind == OptionKind.Number ? "1.5s" : "1.5")}",
+                        $"Invalid value for {all}: {fault}"
+                    );
                 }
             }
         }
@@ -71,7 +84,10 @@ public class Every_word_of_every_command
 
         if (spec.Arguments.All(argument => argument.Count != ArgumentCount.Any))
         {
-            var full = string.Join(' ', spec.Arguments.Select(argument => argument.Choices.Length > 0 ? argument.Choices[0] : "batman"));
+            var full = string.Join(
+                ' ',
+                spec.Arguments.Select(argument => argument.Choices.Length > 0 ? argument.Choices[0] : "batman")
+            );
             yield return ($"{full} one", "Got unexpected extra argument (one)");
             yield return ($"{full} one two", "Got unexpected extra arguments (one two)");
         }

@@ -15,7 +15,10 @@ public class Flush_of_restarts
         var run = await new Call(cluster) { Input = "y\n" }.RunAsync("flush", "batman", "n0", "n1", "restart");
         Assert.EndsWith(
             "+\nAre you sure you want to flush members n0, n1? [y/N]: "
-            + "No scheduled restart for member n0\nSuccess: flush scheduled restart for member n1\n", run.Out, Ordinal);
+                + "No scheduled restart for member n0\nSuccess: flush scheduled restart for member n1\n",
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
         Assert.Equal(["DELETE /restart"], member.Asked);
     }
@@ -32,7 +35,9 @@ public class Flush_of_restarts
         var run = await new Call(cluster).RunAsync("flush", "batman", "restart", "-r", "replica", "--force");
         Assert.EndsWith(
             $"+\nFailed: flush scheduled restart for member n1, status code={code}, ({body})\nNo scheduled restart for member n2\n",
-            run.Out, Ordinal);
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
     }
 
@@ -52,7 +57,10 @@ public class Flush_of_restarts
         var cluster = Given.Three();
         cluster["members/n1"] = Given.Replica("10.0.0.2", RestMember.Nobody, more: Scheduled);
         var run = await new Call(cluster).RunAsync("flush", "batman", "restart", "--force");
-        Assert.Equal((1, "Error: Could not reach n1: check that the agents run, and the ctl settings.\n"), (run.Code, run.Error));
+        Assert.Equal(
+            (1, "Error: Could not reach n1: check that the agents run, and the ctl settings.\n"),
+            (run.Code, run.Error)
+        );
     }
 }
 
@@ -98,7 +106,9 @@ public class Flush_of_a_switchover
         cluster["failover"] = Request;
         var run = await new Call(cluster).RunAsync("flush", "batman", "switchover");
         Assert.Equal(
-            (0, "Failed: member=n0, status_code=409, (conflict)\nSuccess: scheduled switchover deleted\n"), (run.Code, run.Out));
+            (0, "Failed: member=n0, status_code=409, (conflict)\nSuccess: scheduled switchover deleted\n"),
+            (run.Code, run.Out)
+        );
         Assert.Equal(2, member.Asked.Count);
     }
 
@@ -111,8 +121,12 @@ public class Flush_of_a_switchover
         cluster["failover"] = Request;
         var run = await new Call(cluster).RunAsync("flush", "batman", "switchover");
         Assert.Equal(
-            (0, "Failed: member=n2, status_code=503, (no)\n2023-09-13 17:30:15.12345 Could not find any accessible member of cluster batman\n"),
-            (run.Code, run.Out));
+            (
+                0,
+                "Failed: member=n2, status_code=503, (no)\n2023-09-13 17:30:15.12345 Could not find any accessible member of cluster batman\n"
+            ),
+            (run.Code, run.Out)
+        );
         Assert.Contains(" - WARNING - Member n0 is not accessible: ", run.Error, Ordinal);
         Assert.Equal("{}", cluster["failover"]);
     }
@@ -125,7 +139,11 @@ public class Flush_of_a_switchover
         cluster.BeforeWrite = stored => stored["failover"] = """{"leader":"n0"}""";
         var run = await new Call(cluster).RunAsync("flush", "batman", "switchover");
         Assert.Equal(1, run.Code);
-        Assert.EndsWith("Error: The store did not confirm that the switchover is taken back: see the list command, then try again.\n", run.Error, Ordinal);
+        Assert.EndsWith(
+            "Error: The store did not confirm that the switchover is taken back: see the list command, then try again.\n",
+            run.Error,
+            Ordinal
+        );
         Assert.Equal("""{"leader":"n0"}""", cluster["failover"]);
     }
 }

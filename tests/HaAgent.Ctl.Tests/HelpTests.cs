@@ -13,8 +13,9 @@ public class Help
     {
         var run = await new Call().RunAsync("--help");
         Assert.Equal((0, ""), (run.Code, run.Error));
-        Assert.All(CommandTable.All, command => Assert.Single(
-            run.Out.Split('\n'), line => line.StartsWith($"  {command.Spec.Name} ", Ordinal)));
+        Assert.All(CommandTable.All, command =>
+            Assert.Single(run.Out.Split('\n'), line => line.StartsWith($"  {command.Spec.Name} ", Ordinal))
+        );
     }
 
     [Theory]
@@ -69,6 +70,7 @@ public class Help
     }
 
     /// <summary>As a shell would split it; double quotes only.</summary>
-    private static IEnumerable<string> Words(string line) => line.Split('"')
-        .SelectMany((part, at) => at % 2 == 1 ? [part] : part.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+    private static IEnumerable<string> Words(string line) =>
+        line.Split('"')
+            .SelectMany((part, at) => at % 2 == 1 ? [part] : part.Split(' ', StringSplitOptions.RemoveEmptyEntries));
 }

@@ -10,9 +10,22 @@ public class InputFuzzTests
 {
     /// <summary>Commands that read the DCS and contact no member. Those that ask a question get no answer.</summary>
     private static readonly Gen<string> Command = HostileInput.OneOf(
-        "list batman", "list batman -e", "list batman -f json", "list batman -f yaml", "list batman -f tsv",
-        "topology batman", "history batman", "history batman -f yaml", "dsn batman", "dsn batman -r replica",
-        "switchover batman", "failover batman", "restart batman", "reinit batman b", "remove batman");
+        "list batman",
+        "list batman -e",
+        "list batman -f json",
+        "list batman -f yaml",
+        "list batman -f tsv",
+        "topology batman",
+        "history batman",
+        "history batman -f yaml",
+        "dsn batman",
+        "dsn batman -r replica",
+        "switchover batman",
+        "failover batman",
+        "restart batman",
+        "reinit batman b",
+        "remove batman"
+    );
 
     [Fact]
     public void CommandsPrintNoControlCharacter_WhateverTheRecordsHold() =>
@@ -42,16 +55,16 @@ public class InputFuzzTests
 
     [Fact]
     public void ScheduleIsInRangeOrRefused() => Fuzz.Check(Gen.OneOf(HostileInput.Date, HostileInput.Text), text =>
-    {
-        try
         {
-            Assert.True(ScheduleText.Parse(text, TimeProvider.System) is not { } at || ScheduleRange.Contains(at));
-        }
-        catch (CtlException refusal)
-        {
-            Assert.Contains("scheduled timestamp", refusal.Message);
-        }
-    });
+            try
+            {
+                Assert.True(ScheduleText.Parse(text, TimeProvider.System) is not { } at || ScheduleRange.Contains(at));
+            }
+            catch (CtlException refusal)
+            {
+                Assert.Contains("scheduled timestamp", refusal.Message);
+            }
+        });
 
     private static Outcome Run(StoredCluster cluster, string command) =>
         new Call(cluster).RunAsync(command.Split(' ')).GetAwaiter().GetResult();

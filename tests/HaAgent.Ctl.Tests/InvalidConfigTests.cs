@@ -54,8 +54,13 @@ public class InvalidConfigTests
         var cluster = Given.Three();
         cluster["members/n0"] = Given.Primary("10.0.0.1", leader.Url, HaAgentField);
 
-        var run = await new Call(cluster)
-            .RunAsync("edit-config", "--force", "-s", "postgresql.before_stop=x", "batman");
+        var run = await new Call(cluster).RunAsync(
+            "edit-config",
+            "--force",
+            "-s",
+            "postgresql.before_stop=x",
+            "batman"
+        );
 
         Assert.Equal((1, 0), (run.Code, cluster.Writes));
         Assert.Equal(["""POST /check-config {"postgresql":{"before_stop":"x"}}"""], leader.Asked);

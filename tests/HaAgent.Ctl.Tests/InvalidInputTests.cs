@@ -17,7 +17,8 @@ public class InvalidInputTests
 
         Assert.Equal(
             (1, $"Error: The scheduled timestamp ({LastSecond}) is out of range: give a time from 1970 to 2199\n"),
-            (outcome.Code, outcome.Error));
+            (outcome.Code, outcome.Error)
+        );
         Assert.Equal(0, cluster.Writes);
     }
 

@@ -8,7 +8,8 @@ public class The_member_table
     public async Task Has_a_title_two_lag_columns_and_ports_where_members_share_a_host()
     {
         var run = await new Call(Given.Batman()).RunAsync("list", "batman");
-        Assert.Equal("""
+        Assert.Equal(
+            """
             + Cluster: batman (7277694203142172922) -+-----------+----+-------------+-----+------------+-----+
             | Member      | Host           | Role    | State     | TL | Receive LSN | Lag | Replay LSN | Lag |
             +-------------+----------------+---------+-----------+----+-------------+-----+------------+-----+
@@ -16,7 +17,9 @@ public class The_member_table
             | postgresql1 | 127.0.0.1:5433 | Replica | streaming |  5 |   0/40004E8 |   0 |  0/40004E8 |   0 |
             +-------------+----------------+---------+-----------+----+-------------+-----+------------+-----+
 
-            """, run.Out);
+            """,
+            run.Out
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
     }
 
@@ -24,7 +27,11 @@ public class The_member_table
     public async Task Leaves_ports_out_where_all_members_use_the_usual_one_on_hosts_of_their_own()
     {
         var run = await new Call(Given.Three()).RunAsync("list", "batman");
-        Assert.Contains("| n0     | 10.0.0.1 | Leader  | running   |  1 |             |     |            |     |", run.Out, Ordinal);
+        Assert.Contains(
+            "| n0     | 10.0.0.1 | Leader  | running   |  1 |             |     |            |     |",
+            run.Out,
+            Ordinal
+        );
         Assert.DoesNotContain("5432", run.Out, Ordinal);
     }
 
@@ -41,13 +48,16 @@ public class The_member_table
     public async Task Is_empty_and_uninitialized_for_a_cluster_that_does_not_exist()
     {
         var run = await new Call().RunAsync("list", "nowhere");
-        Assert.Equal("""
+        Assert.Equal(
+            """
             + Cluster: nowhere (uninitialized) -+-------------+-----+------------+-----+
             | Member | Host | Role | State | TL | Receive LSN | Lag | Replay LSN | Lag |
             +--------+------+------+-------+----+-------------+-----+------------+-----+
             +--------+------+------+-------+----+-------------+-----+------------+-----+
 
-            """, run.Out);
+            """,
+            run.Out
+        );
         Assert.Equal(0, run.Code);
     }
 
@@ -87,20 +97,30 @@ public class The_member_table
     public async Task Says_unknown_and_shows_no_lag_where_a_position_is_missing()
     {
         var cluster = Given.Three();
-        cluster["members/n1"] = """{"conn_url":"postgres://10.0.0.2:5432/postgres","state":"stopped","role":"demoted"}""";
+        cluster["members/n1"] =
+            """{"conn_url":"postgres://10.0.0.2:5432/postgres","state":"stopped","role":"demoted"}""";
         var pretty = await new Call(cluster).RunAsync("list", "batman");
-        Assert.Contains("| n1     | 10.0.0.2 | Replica | stopped   |    |     unknown |     |    unknown |     |", pretty.Out, Ordinal);
+        Assert.Contains(
+            "| n1     | 10.0.0.2 | Replica | stopped   |    |     unknown |     |    unknown |     |",
+            pretty.Out,
+            Ordinal
+        );
         var json = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
         Assert.Contains(
             """{"Cluster": "batman", "Member": "n1", "Host": "10.0.0.2", "Role": "Replica", "State": "stopped", "Receive LSN": "unknown", "Replay LSN": "unknown"}""",
-            json.Out, Ordinal);
+            json.Out,
+            Ordinal
+        );
     }
 
     [Theory]
     [InlineData("\"replication_state\":\"streaming\",", "0/4000060", "unknown")]
     [InlineData("", "unknown", "0/4000060")]
     public async Task Shows_the_only_position_of_an_old_member_where_its_state_says_it_came_from(
-        string state, string received, string replayed)
+        string state,
+        string received,
+        string replayed
+    )
     {
         var cluster = Given.Three();
         cluster["members/n1"] =
@@ -111,9 +131,21 @@ public class The_member_table
     }
 
     [Theory]
-    [InlineData("""{"synchronous_mode":true}""", """{"leader":"n0","quorum":0,"sync_standby":"N1"}""", "Leader,Sync Standby,Replica")]
-    [InlineData("""{"synchronous_mode":"quorum"}""", """{"leader":"n0","quorum":1,"sync_standby":"n1,n2"}""", "Leader,Quorum Standby,Quorum Standby")]
-    [InlineData("""{"synchronous_mode":false}""", """{"leader":"n0","quorum":0,"sync_standby":"n1"}""", "Leader,Replica,Replica")]
+    [InlineData(
+        """{"synchronous_mode":true}""",
+        """{"leader":"n0","quorum":0,"sync_standby":"N1"}""",
+        "Leader,Sync Standby,Replica"
+    )]
+    [InlineData(
+        """{"synchronous_mode":"quorum"}""",
+        """{"leader":"n0","quorum":1,"sync_standby":"n1,n2"}""",
+        "Leader,Quorum Standby,Quorum Standby"
+    )]
+    [InlineData(
+        """{"synchronous_mode":false}""",
+        """{"leader":"n0","quorum":0,"sync_standby":"n1"}""",
+        "Leader,Replica,Replica"
+    )]
     [InlineData("""{"standby_cluster":{"host":"10.1.1.1"}}""", """{}""", "Standby Leader,Replica,Replica")]
     public async Task Names_roles_as_the_cluster_uses_them(string config, string sync, string roles)
     {
@@ -132,9 +164,14 @@ public class The_member_table
     public async Task Colours_what_is_not_well_on_a_screen(string state, string shown)
     {
         var cluster = Given.Three();
-        cluster["members/n1"] = $$"""{"conn_url":"postgres://10.0.0.2:5432/postgres","state":"{{state}}","role":"replica"}""";
+        cluster["members/n1"] =
+            $$"""{"conn_url":"postgres://10.0.0.2:5432/postgres","state":"{{state}}","role":"replica"}""";
         var plain = (await new Call(cluster).RunAsync("list", "batman")).Out;
-        var run = await new Call(cluster) { OnScreen = true, Environment = new() { ["TERM"] = "xterm" } }.RunAsync("list", "batman");
+        var run = await new Call(cluster)
+        {
+            OnScreen = true,
+            Environment = new() { ["TERM"] = "xterm" },
+        }.RunAsync("list", "batman");
         Assert.DoesNotContain('\u001b', plain);
         Assert.Equal(plain.Replace($"| {state} ", $"| {shown} ", Ordinal), run.Out);
     }
@@ -152,10 +189,12 @@ public class The_member_table
     public async Task Gets_a_column_for_restarts_that_are_pending_and_hides_long_reasons()
     {
         var cluster = Given.Three();
-        cluster["members/n1"] = Given.Replica("10.0.0.2", more:
-            """
+        cluster["members/n1"] = Given.Replica(
+            "10.0.0.2",
+            more: """
             ,"pending_restart":true,"pending_restart_reason":{"wal_level":{"old_value":"replica","new_value":"logical"},"shared_preload_libraries":{"old_value":"a_long_name,another_long_name","new_value":"x"}}
-            """.Trim());
+            """.Trim()
+        );
         var pretty = await new Call(cluster).RunAsync("list", "batman");
         Assert.Contains("| Pending restart | Pending restart reason                        |", pretty.Out, Ordinal);
         Assert.Contains("| *               | wal_level: replica->logical                   |\n|", pretty.Out, Ordinal);
@@ -164,15 +203,19 @@ public class The_member_table
         var json = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
         Assert.Contains(
             "\"Pending restart\": \"*\", \"Pending restart reason\": \"wal_level: replica->logical\\nshared_preload_libraries: a_long_name,another_long_name->x\"}",
-            json.Out, Ordinal);
+            json.Out,
+            Ordinal
+        );
     }
 
     [Fact]
     public async Task Gets_a_column_for_scheduled_restarts()
     {
         var cluster = Given.Three();
-        cluster["members/n2"] = Given.Replica("10.0.0.3", more:
-            ""","scheduled_restart":{"schedule":"2099-01-01T00:00:00+00:00","role":"replica","postgres_version":"16.1"}""");
+        cluster["members/n2"] = Given.Replica(
+            "10.0.0.3",
+            more: ""","scheduled_restart":{"schedule":"2099-01-01T00:00:00+00:00","role":"replica","postgres_version":"16.1"}"""
+        );
         var run = await new Call(cluster).RunAsync("list", "batman");
         Assert.Contains("| 2099-01-01T00:00:00+00:00 if version < 16.1 |", run.Out, Ordinal);
     }
@@ -183,7 +226,8 @@ public class The_member_table
         var cluster = Given.Three();
         cluster["members/n1"] = Given.Replica("10.0.0.2", more: ""","tags":{"nofailover":true,"clonefrom":true}""");
         var pretty = await new Call(cluster).RunAsync("list", "batman");
-        Assert.Equal("""
+        Assert.Equal(
+            """
             + Cluster: batman (7710413840860529352) --+----+-------------+-----+------------+-----+------------------+
             | Member | Host     | Role    | State     | TL | Receive LSN | Lag | Replay LSN | Lag | Tags             |
             +--------+----------+---------+-----------+----+-------------+-----+------------+-----+------------------+
@@ -195,7 +239,9 @@ public class The_member_table
             | n2     | 10.0.0.3 | Replica | streaming |  1 |   0/4000060 |   0 |  0/4000060 |   0 |                  |
             +--------+----------+---------+-----------+----+-------------+-----+------------+-----+------------------+
 
-            """, pretty.Out);
+            """,
+            pretty.Out
+        );
         var tsv = await new Call(cluster).RunAsync("list", "batman", "-f", "tsv");
         Assert.EndsWith("\t{clonefrom: true, nofailover: true}", tsv.Out.Split('\n')[2], Ordinal);
         var json = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
@@ -208,7 +254,8 @@ public class The_member_table
         var run = await new Call(Given.Three()).RunAsync("list", "batman", "-e", "-f", "tsv");
         Assert.Equal(
             "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\tPending restart\tPending restart reason\tScheduled restart\tTags",
-            run.Out.Split('\n')[0]);
+            run.Out.Split('\n')[0]
+        );
     }
 
     [Fact]
@@ -218,14 +265,18 @@ public class The_member_table
         cluster["config"] = """{"pause":true}""";
         cluster["failover"] = """{"leader":"n0","member":"n2","scheduled_at":"2023-09-13T18:00:00-03:00"}""";
         var run = await new Call(cluster).RunAsync("list", "batman");
-        Assert.EndsWith("""
+        Assert.EndsWith(
+            """
             +
              Maintenance mode: on
              Switchover scheduled at: 2023-09-13T18:00:00-03:00
                                 from: n0
                                   to: n2
 
-            """, run.Out, Ordinal);
+            """,
+            run.Out,
+            Ordinal
+        );
         var json = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
         Assert.DoesNotContain("Maintenance", json.Out, Ordinal);
     }
@@ -234,15 +285,21 @@ public class The_member_table
     public async Task Says_what_a_member_cannot_mend_and_how_far_its_copy_is()
     {
         var cluster = Given.Three();
-        cluster["members/n1"] = """{"state":"creating replica","role":"uninitialized","haagent":{"copied_bytes":1234567890}}""";
-        cluster["members/n2"] = """{"state":"stopped","role":"uninitialized","haagent":{"trouble":"no copy of the cluster could be made in 2 tries: the log of this member says why"}}""";
+        cluster["members/n1"] =
+            """{"state":"creating replica","role":"uninitialized","haagent":{"copied_bytes":1234567890}}""";
+        cluster["members/n2"] =
+            """{"state":"stopped","role":"uninitialized","haagent":{"trouble":"no copy of the cluster could be made in 2 tries: the log of this member says why"}}""";
         var run = await new Call(cluster).RunAsync("list", "batman");
-        Assert.EndsWith("""
+        Assert.EndsWith(
+            """
             +
              n1: is being copied, 1,234 MB are there
              n2: no copy of the cluster could be made in 2 tries: the log of this member says why
 
-            """, run.Out, Ordinal);
+            """,
+            run.Out,
+            Ordinal
+        );
         var json = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
         Assert.Contains("\"Trouble\": \"no copy of the cluster", json.Out, Ordinal);
     }

@@ -10,8 +10,13 @@ public class LogicalSlotTests
     public async Task RefusesSwitchover_WhenForcedWithoutTheFlag()
     {
         await using var leader = new RestMember((200, "done"));
-        var run = await new Call(WithoutCopy(leader.Url))
-            .RunAsync("switchover", "batman", "--candidate", "n1", "--force");
+        var run = await new Call(WithoutCopy(leader.Url)).RunAsync(
+            "switchover",
+            "batman",
+            "--candidate",
+            "n1",
+            "--force"
+        );
         Assert.Equal(1, run.Code);
         Assert.Contains("n1 has no usable copy of the logical slot cdc", run.Error, Ordinal);
         Assert.Empty(leader.Asked);
@@ -21,8 +26,14 @@ public class LogicalSlotTests
     public async Task SendsTheFlag_WhenTheLossIsAllowed()
     {
         await using var leader = new RestMember((200, "done"));
-        await new Call(WithoutCopy(leader.Url))
-            .RunAsync("switchover", "batman", "--candidate", "n1", "--force", "--allow-slot-loss");
+        await new Call(WithoutCopy(leader.Url)).RunAsync(
+            "switchover",
+            "batman",
+            "--candidate",
+            "n1",
+            "--force",
+            "--allow-slot-loss"
+        );
         Assert.Equal(["""POST /switchover {"candidate":"n1","leader":"n0","allow_slot_loss":true}"""], leader.Asked);
     }
 

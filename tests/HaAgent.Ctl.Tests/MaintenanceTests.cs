@@ -6,7 +6,12 @@ public class Maintenance_mode
 {
     [Theory]
     [InlineData("pause", Given.Timing, """PATCH /config {"pause":true}""", "Success: cluster management is paused\n")]
-    [InlineData("resume", """{"pause":true}""", """PATCH /config {"pause":null}""", "Success: cluster management is resumed\n")]
+    [InlineData(
+        "resume",
+        """{"pause":true}""",
+        """PATCH /config {"pause":null}""",
+        "Success: cluster management is resumed\n"
+    )]
     public async Task Is_switched_by_the_leader(string verb, string config, string request, string report)
     {
         await using var leader = new RestMember((200, "{}"));
@@ -77,7 +82,9 @@ public class Maintenance_mode
         cluster.BeforeRead(seen => seen["members/n2"] = Given.Replica("10.0.0.3", member.Url, more: ",\"pause\":true"));
         var run = await new Call(cluster).RunAsync("pause", "batman", "--wait");
         Assert.Equal(
-            "'pause' request sent, waiting until it is recognized by all nodes\nSuccess: cluster management is paused\n", run.Out);
+            "'pause' request sent, waiting until it is recognized by all nodes\nSuccess: cluster management is paused\n",
+            run.Out
+        );
         Assert.Equal(4, cluster.Reads);
     }
 
@@ -92,7 +99,8 @@ public class Maintenance_mode
         var run = await new Call(cluster).RunAsync("resume", "batman", "--wait");
         Assert.Equal(
             "'resume' request sent, waiting until it is recognized by all nodes\nn1, n2 members didn't recognized pause state after 3 seconds\n",
-            run.Out);
+            run.Out
+        );
         Assert.Equal((0, 5), (run.Code, cluster.Reads));
     }
 
@@ -101,6 +109,11 @@ public class Maintenance_mode
     {
         var run = await new Call().RunAsync("pause");
         Assert.Equal(
-            (1, "Error: No cluster name was given and the configuration has no scope: name the cluster, or set scope.\n"), (run.Code, run.Error));
+            (
+                1,
+                "Error: No cluster name was given and the configuration has no scope: name the cluster, or set scope.\n"
+            ),
+            (run.Code, run.Error)
+        );
     }
 }

@@ -21,7 +21,8 @@ public class The_manual_page
 
         Assert.True(
             File.Exists(file) && await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken) == run.Out,
-            "packaging/man/haagentctl.1 is not current: ./build.sh man");
+            "packaging/man/haagentctl.1 is not current: ./build.sh man"
+        );
     }
 
     [Fact]
@@ -34,9 +35,12 @@ public class The_manual_page
             section = section[..(section.IndexOf("\n.S", 1, Ordinal) is var end and > 0 ? end : section.Length)];
             Assert.All(
                 spec.Options.Where(option => option.Names[0] != "--help").SelectMany(option => option.Names),
-                name => Assert.Contains(Escaped(name), section, Ordinal));
+                name => Assert.Contains(Escaped(name), section, Ordinal)
+            );
         });
-        Assert.All(page.Split('\n').Where(line => line.StartsWith('.')), line => Assert.Matches(@"^\.(\\""|[A-Z]{1,2}\b|in\b)", line));
+        Assert.All(page.Split('\n').Where(line => line.StartsWith('.')), line =>
+            Assert.Matches(@"^\.(\\""|[A-Z]{1,2}\b|in\b)", line)
+        );
     }
 
     private static string Escaped(string text) => text.Replace("-", "\\-", Ordinal);
@@ -46,7 +50,8 @@ public class The_manual_page
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "HaAgent.sln")))
         {
-            folder = Path.GetDirectoryName(folder) ?? throw new InvalidOperationException("The tests run outside of the repository.");
+            folder = Path.GetDirectoryName(folder)
+                ?? throw new InvalidOperationException("The tests run outside of the repository.");
         }
 
         return folder;

@@ -48,7 +48,8 @@ public class History
         var cluster = Given.Three();
         cluster["history"] = Lines;
         var run = await new Call(cluster).RunAsync("history", "batman");
-        Assert.Equal("""
+        Assert.Equal(
+            """
             +----+----------+------------------------------+----------------------------------+------------+
             | TL |      LSN | Reason                       | Timestamp                        | New Leader |
             +----+----------+------------------------------+----------------------------------+------------+
@@ -56,7 +57,9 @@ public class History
             |  2 | 67110808 | by hand                      |                                  |            |
             +----+----------+------------------------------+----------------------------------+------------+
 
-            """, run.Out);
+            """,
+            run.Out
+        );
     }
 
     [Fact]
@@ -66,7 +69,10 @@ public class History
         cluster["history"] = Lines;
         var run = await new Call(cluster).RunAsync("history", "batman", "-f", "json");
         Assert.EndsWith(
-            """, {"TL": 2, "LSN": 67110808, "Reason": "by hand", "Timestamp": "", "New Leader": ""}]""" + "\n", run.Out, Ordinal);
+            """, {"TL": 2, "LSN": 67110808, "Reason": "by hand", "Timestamp": "", "New Leader": ""}]""" + "\n",
+            run.Out,
+            Ordinal
+        );
     }
 
     [Fact]
@@ -95,14 +101,17 @@ public class Version
     {
         await using var member = new RestMember(
             (200, """{"server_version":160004,"patroni":{"version":"4.1.4"}}"""),
-            (503, """{"server_version":90624,"patroni":{"version":"2.0.0"}}"""));
+            (503, """{"server_version":90624,"patroni":{"version":"2.0.0"}}""")
+        );
         var cluster = Given.Three(member.Url);
         cluster["members/n2"] = Given.Replica("10.0.0.3", RestMember.Nobody);
         cluster["members/n3"] = """{"state":"stopped"}""";
         var run = await new Call(cluster).RunAsync("version", "batman");
         Assert.StartsWith(
             "haagentctl version 0.0.0\n\nn0: Patroni 4.1.4 PostgreSQL 16.4\nn1: Patroni 2.0.0 PostgreSQL 9.6.24\nn2: failed to get version: ",
-            run.Out, Ordinal);
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, 6), (run.Code, run.Out.Split('\n').Length));
         Assert.Equal(["GET /patroni", "GET /patroni"], member.Asked);
     }
@@ -129,10 +138,12 @@ public class Reload
         Assert.StartsWith("+ Cluster: batman ", run.Out, Ordinal);
         Assert.EndsWith(
             "Are you sure you want to reload members n0, n1, n2? [y/N]: "
-            + "Reload request received for member n0 and will be processed within 10 seconds\n"
-            + "No changes to apply on member n1\n"
-            + "Failed: reload for member n2, status code=503, (no)\n",
-            run.Out, Ordinal);
+                + "Reload request received for member n0 and will be processed within 10 seconds\n"
+                + "No changes to apply on member n1\n"
+                + "Failed: reload for member n2, status code=503, (no)\n",
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
         Assert.Equal(["POST /reload", "POST /reload", "POST /reload"], member.Asked);
     }
@@ -146,7 +157,10 @@ public class Reload
         var run = await new Call(cluster).RunAsync("reload", "batman", "n0", "n1", "gone", "--force");
         Assert.Contains("Failed: reload for member n0, ", run.Out, Ordinal);
         Assert.Contains("Reload request received for member n1 ", run.Out, Ordinal);
-        Assert.Equal((1, "Error: Could not reach n0: check that the agents run, and the ctl settings.\n"), (run.Code, run.Error));
+        Assert.Equal(
+            (1, "Error: Could not reach n0: check that the agents run, and the ctl settings.\n"),
+            (run.Code, run.Error)
+        );
     }
 
     [Fact]
@@ -175,7 +189,10 @@ public class Reload
 public class Members
 {
     [Theory]
-    [InlineData("""{"ctl":{"authentication":{"username":"a","password":"b"}},"restapi":{"authentication":{"username":"c","password":"d"}}}""", "Basic YTpi")]
+    [InlineData(
+        """{"ctl":{"authentication":{"username":"a","password":"b"}},"restapi":{"authentication":{"username":"c","password":"d"}}}""",
+        "Basic YTpi"
+    )]
     [InlineData("""{"restapi":{"authentication":{"username":"c","password":"ü"}}}""", "Basic YzrDvA==")]
     [InlineData("""{"ctl":{"authentication":{}}}""", null)]
     public async Task Are_shown_the_configured_credentials(string configuration, string? header)
@@ -193,7 +210,13 @@ public class Members
         var member = new Core.Cluster.Member { Name = new("n0"), ApiUrl = $"http://{deaf.LocalEndpoint}/patroni" };
         using var api = new Rest.MemberApi(new Configuration.Options.CtlOptions(), TimeProvider.System);
         var answer = await api.SendAsync(
-            HttpMethod.Post, member, "switchover", body: null, TimeSpan.FromMilliseconds(300), TestContext.Current.CancellationToken);
+            HttpMethod.Post,
+            member,
+            "switchover",
+            body: null,
+            TimeSpan.FromMilliseconds(300),
+            TestContext.Current.CancellationToken
+        );
         Assert.IsType<Rest.ApiAnswer.Silent>(answer);
     }
 
@@ -204,7 +227,13 @@ public class Members
     {
         using var api = new Rest.MemberApi(new Configuration.Options.CtlOptions(), TimeProvider.System);
         var answer = await api.SendAsync(
-            HttpMethod.Get, new() { Name = new("n0"), ApiUrl = url }, "patroni", body: null, Rest.MemberApi.Promptly, TestContext.Current.CancellationToken);
+            HttpMethod.Get,
+            new() { Name = new("n0"), ApiUrl = url },
+            "patroni",
+            body: null,
+            Rest.MemberApi.Promptly,
+            TestContext.Current.CancellationToken
+        );
         Assert.Equal(new Rest.ApiAnswer.Unreachable(why), answer);
     }
 }

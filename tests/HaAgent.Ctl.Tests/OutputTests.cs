@@ -10,9 +10,10 @@ public class A_listing
         var run = await new Call(Given.Batman()).RunAsync("list", "batman", "--format=json");
         Assert.Equal(
             """[{"Cluster": "batman", "Member": "postgresql0", "Host": "127.0.0.1:5432", "Role": "Leader", "State": "running", "TL": 5}, """
-            + """{"Cluster": "batman", "Member": "postgresql1", "Host": "127.0.0.1:5433", "Role": "Replica", "State": "streaming", "TL": 5, """
-            + "\"Receive LSN\": \"0/40004E8\", \"Receive Lag\": 0, \"Replay LSN\": \"0/40004E8\", \"Replay Lag\": 0}]\n",
-            run.Out);
+                + """{"Cluster": "batman", "Member": "postgresql1", "Host": "127.0.0.1:5433", "Role": "Replica", "State": "streaming", "TL": 5, """
+                + "\"Receive LSN\": \"0/40004E8\", \"Receive Lag\": 0, \"Replay LSN\": \"0/40004E8\", \"Replay Lag\": 0}]\n",
+            run.Out
+        );
     }
 
     [Fact]
@@ -28,9 +29,10 @@ public class A_listing
         var run = await new Call(Given.Batman()).RunAsync("list", "batman", "-f", "tsv");
         Assert.Equal(
             "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\n"
-            + "batman\tpostgresql0\t127.0.0.1:5432\tLeader\trunning\t5\t\t\t\t\n"
-            + "batman\tpostgresql1\t127.0.0.1:5433\tReplica\tstreaming\t5\t0/40004E8\t0\t0/40004E8\t0\n",
-            run.Out);
+                + "batman\tpostgresql0\t127.0.0.1:5432\tLeader\trunning\t5\t\t\t\t\n"
+                + "batman\tpostgresql1\t127.0.0.1:5433\tReplica\tstreaming\t5\t0/40004E8\t0\t0/40004E8\t0\n",
+            run.Out
+        );
     }
 
     [Theory]
@@ -39,7 +41,8 @@ public class A_listing
     public async Task Is_yaml_with_sorted_keys_and_an_empty_line_after_it(string format)
     {
         var run = await new Call(Given.Batman()).RunAsync("list", "batman", "-f", format);
-        Assert.Equal("""
+        Assert.Equal(
+            """
             - Cluster: batman
               Host: 127.0.0.1:5432
               Member: postgresql0
@@ -58,7 +61,9 @@ public class A_listing
               TL: 5
 
 
-            """, run.Out);
+            """,
+            run.Out
+        );
     }
 
     [Fact]
@@ -82,7 +87,10 @@ public class The_list_command
     public async Task Prints_several_clusters_one_after_the_other()
     {
         var run = await new Call(Given.Batman(), "a").With("b", Given.Three()).RunAsync("list", "a", "b");
-        Assert.True(run.Out.IndexOf("Cluster: a ", Ordinal) is 2 && run.Out.IndexOf("Cluster: b ", Ordinal) > 100, run.Out);
+        Assert.True(
+            run.Out.IndexOf("Cluster: a ", Ordinal) is 2 && run.Out.IndexOf("Cluster: b ", Ordinal) > 100,
+            run.Out
+        );
     }
 
     [Fact]
@@ -96,8 +104,10 @@ public class The_list_command
     public async Task Only_warns_when_no_cluster_is_named_at_all()
     {
         var run = await new Call().RunAsync("list");
-        Assert.Equal((0, "", "2023-09-13 17:30:15,123 - WARNING - Listing members: No cluster names were provided\n"),
-            (run.Code, run.Out, run.Error));
+        Assert.Equal(
+            (0, "", "2023-09-13 17:30:15,123 - WARNING - Listing members: No cluster names were provided\n"),
+            (run.Code, run.Out, run.Error)
+        );
     }
 
     [Theory]
@@ -108,7 +118,10 @@ public class The_list_command
     [InlineData("PATRONI_LOG_LEVEL", "INFO", false)]
     public async Task Does_not_warn_below_the_log_level(string variable, string level, bool isQuiet)
     {
-        var run = await new Call { Environment = new() { ["LOGLEVEL"] = "WARNING", [variable] = level } }.RunAsync("list");
+        var run = await new Call
+        {
+            Environment = new() { ["LOGLEVEL"] = "WARNING", [variable] = level },
+        }.RunAsync("list");
         Assert.Equal(isQuiet, run.Error.Length == 0);
     }
 
@@ -146,7 +159,8 @@ public class The_topology_command
         cluster["members/n3"] = Given.Replica("10.0.0.4", more: ""","tags":{"replicatefrom":"n0"}""");
         cluster["members/n4"] = Given.Replica("10.0.0.5", more: ""","tags":{"replicatefrom":"gone"}""");
         var run = await new Call(cluster).RunAsync("topology", "batman");
-        Assert.Equal("""
+        Assert.Equal(
+            """
             + Cluster: batman (7710413840860529352) --+----+-------------+-----+------------+-----+---------------------------------------+
             | Member | Host     | Role    | State     | TL | Receive LSN | Lag | Replay LSN | Lag | Tags                                  |
             +--------+----------+---------+-----------+----+-------------+-----+------------+-----+---------------------------------------+
@@ -157,7 +171,9 @@ public class The_topology_command
             | + n4   | 10.0.0.5 | Replica | streaming |  1 |   0/4000060 |   0 |  0/4000060 |   0 | {replicatefrom: gone}                 |
             +--------+----------+---------+-----------+----+-------------+-----+------------+-----+---------------------------------------+
 
-            """, run.Out);
+            """,
+            run.Out
+        );
     }
 
     [Fact]

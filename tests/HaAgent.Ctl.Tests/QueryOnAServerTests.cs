@@ -20,11 +20,14 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
               2.5::float8 as h, 'NaN'::float8 as i, array[1, 2] as j, '\x00ff'::bytea as k, 9223372036854775807 as l
             """;
         var run = await RunAsync(Sql, "--format", "json");
-        Assert.Equal("""
+        Assert.Equal(
+            """
             Password: 
             [{"a": 1, "b": true, "c": null, "d": "1.50", "e": "\u00e4", "f": "2020-01-02", "g": {"x": [1, 2.0]}, "h": 2.5, "i": "NaN", "j": "{1,2}", "k": "\\x00ff", "l": 9223372036854775807}]
 
-            """, run.Out);
+            """,
+            run.Out
+        );
     }
 
     [Theory]
@@ -46,8 +49,16 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
 
     [Theory]
     [InlineData("No connection to role 'replica' is available", "-r", "replica")]
-    [InlineData("connection to server at \"127.0.0.1\", port @ failed: FATAL:  password authentication failed for user \"nobody\" ", "-U", "nobody")]
-    [InlineData("connection to server at \"127.0.0.1\", port @ failed: FATAL:  database \"nowhere\" does not exist ", "-d", "nowhere")]
+    [InlineData(
+        "connection to server at \"127.0.0.1\", port @ failed: FATAL:  password authentication failed for user \"nobody\" ",
+        "-U",
+        "nobody"
+    )]
+    [InlineData(
+        "connection to server at \"127.0.0.1\", port @ failed: FATAL:  database \"nowhere\" does not exist ",
+        "-d",
+        "nowhere"
+    )]
     public async Task Says_why_there_is_no_connection(string why, params string[] words)
     {
         var run = await RunAsync("select 1", words);
@@ -60,8 +71,16 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
     public async Task Says_that_nobody_listens()
     {
         var sql = new NpgsqlServers(_ => null);
-        var answer = await sql.QueryAsync(new("127.0.0.1", 1, "u", "p", "d", null), "select 1", TestContext.Current.CancellationToken);
-        Assert.StartsWith("connection to server at \"127.0.0.1\", port 1 failed: ", Assert.IsType<SqlAnswer.Failed>(answer).Why, Ordinal);
+        var answer = await sql.QueryAsync(
+            new("127.0.0.1", 1, "u", "p", "d", null),
+            "select 1",
+            TestContext.Current.CancellationToken
+        );
+        Assert.StartsWith(
+            "connection to server at \"127.0.0.1\", port 1 failed: ",
+            Assert.IsType<SqlAnswer.Failed>(answer).Why,
+            Ordinal
+        );
     }
 
     [Fact]
@@ -70,7 +89,13 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
         _environment["PGDATABASE"] = "template1";
         _environment["PGAPPNAME"] = "mine";
         _environment["PGSSLMODE"] = "disable";
-        var run = await RunAsync("select current_database(), current_setting('application_name'), current_user", "-U", "", "-d", "");
+        var run = await RunAsync(
+            "select current_database(), current_setting('application_name'), current_user",
+            "-U",
+            "",
+            "-d",
+            ""
+        );
         Assert.EndsWith("\ntemplate1\tmine\tpostgres\n", run.Out, Ordinal);
     }
 
@@ -80,7 +105,12 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
         _environment["PGSSLMODE"] = "on";
         var run = await RunAsync("select 1");
         Assert.Equal(
-            (1, "Error: PGSSLMODE = 'on': it must be one of disable, allow, prefer, require, verify-ca, verify-full.\n"), (run.Code, run.Error));
+            (
+                1,
+                "Error: PGSSLMODE = 'on': it must be one of disable, allow, prefer, require, verify-ca, verify-full.\n"
+            ),
+            (run.Code, run.Error)
+        );
     }
 
     private Task<Outcome> RunAsync(string sql, params string[] words)
@@ -88,9 +118,11 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
         var cluster = new StoredCluster
         {
             ["leader"] = "n0",
-            ["members/n0"] = $$"""{"conn_url":"postgres://127.0.0.1:{{server.Port}}/postgres","state":"running","role":"primary"}""",
+            ["members/n0"] =
+                $$"""{"conn_url":"postgres://127.0.0.1:{{server.Port}}/postgres","state":"running","role":"primary"}""",
             // By its record a replica, which the server itself knows better.
-            ["members/n1"] = $$"""{"conn_url":"postgres://127.0.0.1:{{server.Port}}/postgres","state":"running","role":"replica"}""",
+            ["members/n1"] =
+                $$"""{"conn_url":"postgres://127.0.0.1:{{server.Port}}/postgres","state":"running","role":"replica"}""",
         };
         return new Call(cluster)
         {

@@ -5,18 +5,39 @@ namespace HaAgent.Ctl.Tests;
 
 public class Query
 {
-    private static readonly SqlAnswer.Rows Answer = new(["id", "note"], [[1, "a"], [2, null], [true, "ü"]]);
+    private static readonly SqlAnswer.Rows Answer = new(
+        ["id", "note"],
+        [
+            [1, "a"],
+            [2, null],
+            [true, "ü"],
+        ]
+    );
 
     [Theory]
     [InlineData("id\tnote\n1\ta\n2\tNone\nTrue\tü\n")]
     [InlineData("id|note\n1|a\n2|None\nTrue|ü\n", "--delimiter", "|")]
     [InlineData("id\tnote\n1\ta\n2\tNone\nTrue\tü\n", "--format", "whatever")] // not checked
-    [InlineData("+------+------+\n| id   | note |\n+------+------+\n| 1    | a    |\n| 2    | None |\n| True | ü    |\n+------+------+\n", "--format", "pretty")]
-    [InlineData("""[{"id": 1, "note": "a"}, {"id": 2, "note": null}, {"id": true, "note": "\u00fc"}]""" + "\n", "--format", "json")]
+    [InlineData(
+        "+------+------+\n| id   | note |\n+------+------+\n| 1    | a    |\n| 2    | None |\n| True | ü    |\n+------+------+\n",
+        "--format",
+        "pretty"
+    )]
+    [InlineData(
+        """[{"id": 1, "note": "a"}, {"id": 2, "note": null}, {"id": true, "note": "\u00fc"}]""" + "\n",
+        "--format",
+        "json"
+    )]
     [InlineData("- id: 1\n  note: a\n- id: 2\n  note: null\n- id: true\n  note: ü\n\n", "--format=yaml")]
     public async Task Prints_rows(string printed, params string[] words)
     {
-        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(Answer) }.RunAsync(["query", "batman", "-c", "select", .. words]);
+        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(Answer) }.RunAsync([
+            "query",
+            "batman",
+            "-c",
+            "select",
+            .. words,
+        ]);
         Assert.Equal((0, printed, ""), (run.Code, run.Out, run.Error));
     }
 
@@ -25,14 +46,18 @@ public class Query
     [InlineData("2023-09-13 17:30:15;ERROR, SQLSTATE: 42601\n", "--delimiter", ";")]
     [InlineData("[{}]\n", "--format", "json")]
     [InlineData("- {}\n\n", "--format", "yml")]
-    [InlineData("""
-        +---------------------+------------------------+
-        | Field 1             | Field 2                |
-        +---------------------+------------------------+
-        | 2023-09-13 17:30:15 | ERROR, SQLSTATE: 42601 |
-        +---------------------+------------------------+
+    [InlineData(
+        """
+            +---------------------+------------------------+
+            | Field 1             | Field 2                |
+            +---------------------+------------------------+
+            | 2023-09-13 17:30:15 | ERROR, SQLSTATE: 42601 |
+            +---------------------+------------------------+
 
-        """, "--format", "pretty")]
+            """,
+        "--format",
+        "pretty"
+    )]
     public async Task Prints_a_failure_and_ends_with_0(string printed, params string[] words)
     {
         var sql = new ScriptedSql(new SqlAnswer.Failed("42601"));
@@ -47,8 +72,14 @@ public class Query
     [InlineData("[]\n\n", "yaml")]
     public async Task Prints_nothing_for_a_statement_without_a_result(string printed, string format)
     {
-        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.Rows([], [])) }
-            .RunAsync("query", "batman", "-c", "set x", "--format", format);
+        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.Rows([], [])) }.RunAsync(
+            "query",
+            "batman",
+            "-c",
+            "set x",
+            "--format",
+            format
+        );
         Assert.Equal((0, printed), (run.Code, run.Out));
     }
 
@@ -71,8 +102,17 @@ public class Query
     public async Task Takes_user_database_and_password()
     {
         var sql = new ScriptedSql(Answer);
-        var run = await new Call(Given.Three()) { Sql = sql, Input = "\nsecret\n" }
-            .RunAsync("query", "batman", "-c", "select", "-U", "u", "-d", "db", "--password");
+        var run = await new Call(Given.Three()) { Sql = sql, Input = "\nsecret\n" }.RunAsync(
+            "query",
+            "batman",
+            "-c",
+            "select",
+            "-U",
+            "u",
+            "-d",
+            "db",
+            "--password"
+        );
         Assert.Equal(new SqlTarget("10.0.0.1", 5432, "u", "secret", "db", null), Assert.Single(sql.Asked).Target);
         Assert.StartsWith("Password: \nPassword: \nid\t", run.Out, Ordinal);
         Assert.DoesNotContain("secret", sql.Asked[0].Target.ToString(), Ordinal);
@@ -83,7 +123,12 @@ public class Query
     {
         using var folder = new TemporaryFolder();
         var sql = new ScriptedSql(Answer, Answer);
-        await new Call(Given.Three()) { Sql = sql }.RunAsync("query", "batman", "-f", folder.Write("q.sql", "select 'file'"));
+        await new Call(Given.Three()) { Sql = sql }.RunAsync(
+            "query",
+            "batman",
+            "-f",
+            folder.Write("q.sql", "select 'file'")
+        );
         await new Call(Given.Three()) { Sql = sql, Input = "select\n1" }.RunAsync("query", "batman", "--file", "-");
         Assert.Equal(["select 'file'", "select\n1"], sql.Asked.Select(asked => asked.Sql));
     }
@@ -96,8 +141,13 @@ public class Query
     public async Task Says_that_there_is_no_such_server(string message, params string[] words)
     {
         string[] cluster = words[0] == "nowhere" ? [] : ["batman"];
-        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.OtherRole()) }
-            .RunAsync(["query", .. cluster, "-c", "select", .. words]);
+        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.OtherRole()) }.RunAsync([
+            "query",
+            .. cluster,
+            "-c",
+            "select",
+            .. words,
+        ]);
         Assert.Equal((0, $"2023-09-13 17:30:15\t{message}\n"), (run.Code, run.Out));
     }
 

@@ -13,7 +13,10 @@ public class Reinit
         var run = await new Call(Given.Three(member.Url)) { Input = "n2\ny\n" }.RunAsync("reinit", "batman");
         Assert.EndsWith(
             "+\nWhich member do you want to reinitialize [n1, n2]? []: Are you sure you want to reinitialize members n2? [y/N]: "
-            + "Success: reinitialize for member n2\n", run.Out, Ordinal);
+                + "Success: reinitialize for member n2\n",
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
         Assert.Equal(["""POST /reinitialize {"force":false,"from_leader":false}"""], member.Asked);
     }
@@ -70,7 +73,11 @@ public class Reinit
     {
         await using var member = new RestMember((code, body));
         var run = await new Call(Given.Three(member.Url)) { Input = "y\n" }.RunAsync("reinit", "batman", "n1");
-        Assert.EndsWith($"? [y/N]: Failed: reinitialize for member n1, status code={code}, ({body})\n", run.Out, Ordinal);
+        Assert.EndsWith(
+            $"? [y/N]: Failed: reinitialize for member n1, status code={code}, ({body})\n",
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
     }
 
@@ -80,13 +87,21 @@ public class Reinit
     public async Task Asks_before_it_cancels_what_is_in_progress(string input, int requests)
     {
         await using var member = new RestMember((503, Busy), (200, "reinitialize started"));
-        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync("reinit", "batman", "n1", "--from-leader");
+        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync(
+            "reinit",
+            "batman",
+            "n1",
+            "--from-leader"
+        );
         Assert.Contains(
             $"Failed: reinitialize for member n1, status code=503, ({Busy})\nDo you want to cancel it and reinitialize anyway? [y/N]: ",
-            run.Out, Ordinal);
+            run.Out,
+            Ordinal
+        );
         string[] both =
         [
-            """POST /reinitialize {"force":false,"from_leader":true}""", """POST /reinitialize {"force":true,"from_leader":true}""",
+            """POST /reinitialize {"force":false,"from_leader":true}""",
+            """POST /reinitialize {"force":true,"from_leader":true}""",
         ];
         Assert.Equal(both[..requests], member.Asked);
         Assert.Equal(0, run.Code);
@@ -104,21 +119,33 @@ public class Reinit
     public async Task Can_be_waited_for()
     {
         await using var one = new RestMember(
-            (200, ""), (503, """{"state":"creating replica"}"""), (503, "not a document"), (503, """{"state":"creating replica"}"""),
-            (200, """{"state":"running"}"""));
-        await using var two = new RestMember((200, ""), (503, """{"state":"creating replica"}"""), (503, """{"state":"starting"}"""));
+            (200, ""),
+            (503, """{"state":"creating replica"}"""),
+            (503, "not a document"),
+            (503, """{"state":"creating replica"}"""),
+            (200, """{"state":"running"}""")
+        );
+        await using var two = new RestMember(
+            (200, ""),
+            (503, """{"state":"creating replica"}"""),
+            (503, """{"state":"starting"}""")
+        );
         var cluster = Given.Three();
         cluster["members/n1"] = Given.Replica("10.0.0.2", one.Url);
         cluster["members/n2"] = Given.Replica("10.0.0.3", two.Url);
         var run = await new Call(cluster).RunAsync("reinit", "batman", "n1", "n2", "--force", "--wait");
-        Assert.EndsWith("""
+        Assert.EndsWith(
+            """
             Success: reinitialize for member n2
             Waiting for reinitialize to complete on: n1, n2
             Reinitialize is completed on: n2
             Waiting for reinitialize to complete on: n1
             Reinitialize is completed on: n1
 
-            """, run.Out, Ordinal);
+            """,
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
     }
 
@@ -135,6 +162,9 @@ public class Reinit
     public async Task Says_which_members_could_not_be_reached()
     {
         var run = await new Call(Given.Three(RestMember.Nobody)).RunAsync("reinit", "batman", "n1", "--force");
-        Assert.Equal((1, "Error: Could not reach n1: check that the agents run, and the ctl settings.\n"), (run.Code, run.Error));
+        Assert.Equal(
+            (1, "Error: Could not reach n1: check that the agents run, and the ctl settings.\n"),
+            (run.Code, run.Error)
+        );
     }
 }

@@ -27,7 +27,12 @@ public class Remove
     {
         var cluster = Given.Three();
         cluster["leader"] = null;
-        var run = await new Call(cluster) { Input = "batman\nYes I am aware\n" }.RunAsync("remove", "batman", "-f", "json");
+        var run = await new Call(cluster) { Input = "batman\nYes I am aware\n" }.RunAsync(
+            "remove",
+            "batman",
+            "-f",
+            "json"
+        );
         Assert.StartsWith("""[{"Cluster": "batman", "Member": "n0", """, run.Out, Ordinal);
         Assert.EndsWith($"]\n{Name}{Awareness}", run.Out, Ordinal);
         Assert.Equal((0, true), (run.Code, cluster.IsEmpty));
@@ -54,6 +59,8 @@ public class Remove
         cluster.DeletionAnswer = WriteOutcome.Unknown;
         var run = await new Call(cluster) { Input = "batman\nYes I am aware\nn0\n" }.RunAsync("remove", "batman");
         Assert.Equal(
-            (1, "Error: The store did not confirm that batman is removed: see the list command, then try again.\n"), (run.Code, run.Error));
+            (1, "Error: The store did not confirm that batman is removed: see the list command, then try again.\n"),
+            (run.Code, run.Error)
+        );
     }
 }

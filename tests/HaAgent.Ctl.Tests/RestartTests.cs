@@ -16,7 +16,10 @@ public class Restart
         var run = await new Call(Given.Three(member.Url)) { Input = "\ny\n\n" }.RunAsync("restart", "batman");
         Assert.StartsWith("+ Cluster: batman (7710413840860529352) ", run.Out, Ordinal);
         Assert.EndsWith(
-            $"+\n{Questions}Success: restart on member n0\nSuccess: restart on member n1\nSuccess: restart on member n2\n", run.Out, Ordinal);
+            $"+\n{Questions}Success: restart on member n0\nSuccess: restart on member n1\nSuccess: restart on member n2\n",
+            run.Out,
+            Ordinal
+        );
         Assert.Equal((0, ""), (run.Code, run.Error));
         Assert.Equal(["POST /restart {}", "POST /restart {}", "POST /restart {}"], member.Asked);
     }
@@ -24,15 +27,31 @@ public class Restart
     [Theory]
     [InlineData(200, "restarted successfully", "Success: restart on member n1\n")]
     [InlineData(202, "Restart scheduled", "Success: restart scheduled on member n1\n")]
-    [InlineData(409, "Another restart is already scheduled", "Failed: another restart is already scheduled on member n1\n")]
-    [InlineData(503, "restart conditions are not satisfied",
-        "Failed: restart for member n1, status code=503, (restart conditions are not satisfied)\n")]
-    [InlineData(503, "reinitialize already in progress",
-        "Failed: restart for member n1, status code=503, (reinitialize already in progress)\n")]
-    [InlineData(400, "Timeout should be a positive number of seconds",
-        "Failed: restart for member n1, status code=400, (Timeout should be a positive number of seconds)\n")]
-    [InlineData(422, "Cannot schedule restart in the past",
-        "Failed: restart for member n1, status code=422, (Cannot schedule restart in the past)\n")]
+    [InlineData(
+        409,
+        "Another restart is already scheduled",
+        "Failed: another restart is already scheduled on member n1\n"
+    )]
+    [InlineData(
+        503,
+        "restart conditions are not satisfied",
+        "Failed: restart for member n1, status code=503, (restart conditions are not satisfied)\n"
+    )]
+    [InlineData(
+        503,
+        "reinitialize already in progress",
+        "Failed: restart for member n1, status code=503, (reinitialize already in progress)\n"
+    )]
+    [InlineData(
+        400,
+        "Timeout should be a positive number of seconds",
+        "Failed: restart for member n1, status code=400, (Timeout should be a positive number of seconds)\n"
+    )]
+    [InlineData(
+        422,
+        "Cannot schedule restart in the past",
+        "Failed: restart for member n1, status code=422, (Cannot schedule restart in the past)\n"
+    )]
     [InlineData(401, "not authenticated", "Failed: restart for member n1, status code=401, (not authenticated)\n")]
     public async Task Tells_what_the_member_said_and_ends_with_0(int code, string body, string reported)
     {
@@ -51,7 +70,14 @@ public class Restart
     [InlineData("""{"schedule":"2099-01-01T10:00:00-03:00"}""", "--scheduled", "2099-01-01T10:00")] // local
     [InlineData(
         """{"restart_pending":true,"postgres_version":"16.5","schedule":"2099-01-01T10:00:00+00:00","timeout":"30"}""",
-        "--timeout", "30", "--scheduled", "2099-01-01T10:00Z", "--pending", "--pg-version", "16.5")]
+        "--timeout",
+        "30",
+        "--scheduled",
+        "2099-01-01T10:00Z",
+        "--pending",
+        "--pg-version",
+        "16.5"
+    )]
     public async Task Hands_its_options_on(string sent, params string[] words)
     {
         await using var member = new RestMember((202, ""));
@@ -61,14 +87,25 @@ public class Restart
 
     [Theory]
     [InlineData("y\n", "Are you sure you want to schedule restart of members n1 at 2099-01-01 10:00:00+00:00? [y/N]: ")]
-    [InlineData("y\n",
+    [InlineData(
+        "y\n",
         "The nodes needing a restart will be identified at the scheduled time, and might be different from the ones showing pending "
-        + "restart right now. Is this fine? [y/N]: ", "--pending")]
+            + "restart right now. Is this fine? [y/N]: ",
+        "--pending"
+    )]
     public async Task Confirms_a_schedule_in_other_words(string input, string question, params string[] words)
     {
         await using var member = new RestMember((202, ""));
-        var run = await new Call(Given.Three(member.Url)) { Input = input }
-            .RunAsync(["restart", "batman", "n1", "--scheduled", "2099-01-01T10:00Z", "--pg-version", "16.5", .. words]);
+        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync([
+            "restart",
+            "batman",
+            "n1",
+            "--scheduled",
+            "2099-01-01T10:00Z",
+            "--pg-version",
+            "16.5",
+            .. words,
+        ]);
         Assert.EndsWith($"+\n{question}Success: restart scheduled on member n1\n", run.Out, Ordinal);
     }
 
@@ -76,7 +113,10 @@ public class Restart
     [InlineData("\nn\n", "Aborted restart")]
     [InlineData("\n\n", "Aborted restart")]
     [InlineData("2099-01-01T10:00Z\nn\n", "Aborted scheduled restart")]
-    [InlineData("soon\n", "Unable to parse scheduled timestamp (soon). It should be in an unambiguous format (e.g. ISO 8601)")]
+    [InlineData(
+        "soon\n",
+        "Unable to parse scheduled timestamp (soon). It should be in an unambiguous format (e.g. ISO 8601)"
+    )]
     [InlineData("\ny\nnew\n", "Invalid PostgreSQL version: new")]
     public async Task Ends_where_an_answer_does_not_fit(string input, string error)
     {
@@ -116,7 +156,11 @@ public class Restart
     [InlineData("No 'replica' among provided members", "n0", "-r", "replica")]
     [InlineData("No 'any' among provided members", "n9")]
     [InlineData("Can't schedule restart in the paused state", "--scheduled", "2099-01-01T00:00Z")]
-    [InlineData("Unable to parse scheduled timestamp (soon). It should be in an unambiguous format (e.g. ISO 8601)", "--scheduled", "soon")]
+    [InlineData(
+        "Unable to parse scheduled timestamp (soon). It should be in an unambiguous format (e.g. ISO 8601)",
+        "--scheduled",
+        "soon"
+    )]
     public async Task Is_refused_in_one_sentence(string error, params string[] words)
     {
         var cluster = Given.Three();
@@ -158,7 +202,14 @@ public class Restart
     public async Task Of_any_member_is_of_one()
     {
         await using var member = new RestMember((200, ""), (200, ""));
-        var run = await new Call(Given.Three(member.Url)).RunAsync("restart", "batman", "--any", "--force", "-r", "replica");
+        var run = await new Call(Given.Three(member.Url)).RunAsync(
+            "restart",
+            "batman",
+            "--any",
+            "--force",
+            "-r",
+            "replica"
+        );
         Assert.Single(member.Asked);
         Assert.Matches("Success: restart on member n[12]\n$", run.Out);
     }
@@ -170,8 +221,19 @@ public class Restart
     {
         await using var member = new RestMember([.. asked.Select(_ => (202, ""))]);
         var cluster = Given.Three(member.Url);
-        cluster["members/n1"] = Given.Replica("10.0.0.2", member.Url, more: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}""");
-        var run = await new Call(cluster) { Input = "y\n" }.RunAsync("restart", "batman", "n1", "--scheduled", "2099-01-01T10:00Z", word);
+        cluster["members/n1"] = Given.Replica(
+            "10.0.0.2",
+            member.Url,
+            more: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}"""
+        );
+        var run = await new Call(cluster) { Input = "y\n" }.RunAsync(
+            "restart",
+            "batman",
+            "n1",
+            "--scheduled",
+            "2099-01-01T10:00Z",
+            word
+        );
         Assert.Equal(asked, member.Asked);
         Assert.EndsWith("Success: restart scheduled on member n1\n", run.Out, Ordinal);
         Assert.DoesNotContain("flush", run.Out, Ordinal);
@@ -182,11 +244,24 @@ public class Restart
     {
         await using var member = new RestMember((404, "no restarts are scheduled"), (202, ""));
         var cluster = Given.Three(member.Url);
-        cluster["members/n1"] = Given.Replica("10.0.0.2", member.Url, more: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}""");
-        var run = await new Call(cluster).RunAsync("restart", "batman", "n1", "--scheduled", "2099-01-01T10:00Z", "--force");
+        cluster["members/n1"] = Given.Replica(
+            "10.0.0.2",
+            member.Url,
+            more: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}"""
+        );
+        var run = await new Call(cluster).RunAsync(
+            "restart",
+            "batman",
+            "n1",
+            "--scheduled",
+            "2099-01-01T10:00Z",
+            "--force"
+        );
         Assert.EndsWith(
             "Failed: flush scheduled restart for member n1, status code=404, (no restarts are scheduled)\nSuccess: restart scheduled on member n1\n",
-            run.Out, Ordinal);
+            run.Out,
+            Ordinal
+        );
     }
 
     [Fact]
@@ -198,6 +273,9 @@ public class Restart
         var run = await new Call(cluster).RunAsync("restart", "batman", "n0", "n1", "--force");
         Assert.Contains("Failed: restart for member n0, ", run.Out, Ordinal);
         Assert.EndsWith("Success: restart on member n1\n", run.Out, Ordinal);
-        Assert.Equal((1, "Error: Could not reach n0: check that the agents run, and the ctl settings.\n"), (run.Code, run.Error));
+        Assert.Equal(
+            (1, "Error: Could not reach n0: check that the agents run, and the ctl settings.\n"),
+            (run.Code, run.Error)
+        );
     }
 }

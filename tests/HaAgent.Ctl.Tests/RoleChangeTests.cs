@@ -19,9 +19,16 @@ public class Switchover
         Assert.Equal((0, ""), (run.Code, run.Error));
         Assert.StartsWith("Current cluster topology\n+ Cluster: batman (7710413840860529352) ", run.Out, Ordinal);
         Assert.Contains(
-            $"+\n{Questions}Are you sure you want to switchover cluster batman, demoting current leader n0? [y/N]: ", run.Out, Ordinal);
+            $"+\n{Questions}Are you sure you want to switchover cluster batman, demoting current leader n0? [y/N]: ",
+            run.Out,
+            Ordinal
+        );
         Assert.Equal(["""POST /switchover {"candidate":"n2","leader":"n0"}"""], leader.Asked);
-        Assert.Contains("2023-09-13 17:30:15.12345 Successfully switched over to \"n2\".\n+ Cluster: batman ", run.Out, Ordinal);
+        Assert.Contains(
+            "2023-09-13 17:30:15.12345 Successfully switched over to \"n2\".\n+ Cluster: batman ",
+            run.Out,
+            Ordinal
+        );
         Assert.Contains("| n2     | 10.0.0.3 | Leader ", run.Out[run.Out.IndexOf("Successfully", Ordinal)..], Ordinal);
         Assert.Null(cluster["failover"]);
     }
@@ -38,7 +45,10 @@ public class Switchover
     public async Task Asks_nothing_when_forced()
     {
         await using var leader = new RestMember((200, "done"));
-        var run = await new Call(Given.Three(leader.Url)) { Configuration = """{"scope":"batman"}""" }.RunAsync("switchover", "--force");
+        var run = await new Call(Given.Three(leader.Url)) { Configuration = """{"scope":"batman"}""" }.RunAsync(
+            "switchover",
+            "--force"
+        );
         Assert.Equal(0, run.Code);
         Assert.DoesNotContain("]: ", run.Out, Ordinal);
         Assert.Equal(["""POST /switchover {"candidate":null,"leader":"n0"}"""], leader.Asked);
@@ -54,11 +64,25 @@ public class Switchover
     public async Task Can_be_scheduled(string given, string sent)
     {
         await using var leader = new RestMember((202, "Switchover scheduled"));
-        var run = await new Call(Given.Three(leader.Url)) { Input = "y\n" }
-            .RunAsync("switchover", "batman", "--leader", "n0", "--candidate", "n1", "--scheduled", given);
-        Assert.Equal(["""POST /switchover {"candidate":"n1","leader":"n0","scheduled_at":"@"}""".Replace("@", sent, Ordinal)], leader.Asked);
+        var run = await new Call(Given.Three(leader.Url)) { Input = "y\n" }.RunAsync(
+            "switchover",
+            "batman",
+            "--leader",
+            "n0",
+            "--candidate",
+            "n1",
+            "--scheduled",
+            given
+        );
+        Assert.Equal(
+            ["""POST /switchover {"candidate":"n1","leader":"n0","scheduled_at":"@"}""".Replace("@", sent, Ordinal)],
+            leader.Asked
+        );
         Assert.Contains(
-            $"Are you sure you want to schedule switchover of cluster batman at {sent}, demoting current leader n0? [y/N]: ", run.Out, Ordinal);
+            $"Are you sure you want to schedule switchover of cluster batman at {sent}, demoting current leader n0? [y/N]: ",
+            run.Out,
+            Ordinal
+        );
         Assert.Contains("2023-09-13 17:30:15.12345 Switchover scheduled\n", run.Out, Ordinal);
     }
 
@@ -67,8 +91,12 @@ public class Switchover
     {
         var run = await new Call(Given.Three()).RunAsync("switchover", "batman", "--force", "--scheduled", "soon");
         Assert.Equal(
-            (1, "Error: Unable to parse scheduled timestamp (soon). It should be in an unambiguous format (e.g. ISO 8601)\n"),
-            (run.Code, run.Error));
+            (
+                1,
+                "Error: Unable to parse scheduled timestamp (soon). It should be in an unambiguous format (e.g. ISO 8601)\n"
+            ),
+            (run.Code, run.Error)
+        );
     }
 
     [Fact]
@@ -76,7 +104,13 @@ public class Switchover
     {
         var cluster = Given.Three();
         cluster["config"] = """{"pause":true}""";
-        var run = await new Call(cluster).RunAsync("switchover", "batman", "--force", "--scheduled", "2099-01-01T00:00Z");
+        var run = await new Call(cluster).RunAsync(
+            "switchover",
+            "batman",
+            "--force",
+            "--scheduled",
+            "2099-01-01T00:00Z"
+        );
         Assert.Equal((1, "Error: Can't schedule switchover in the paused state\n"), (run.Code, run.Error));
     }
 
@@ -113,7 +147,10 @@ public class Switchover
     public async Task Asks_again_when_the_answer_is_neither_yes_nor_no()
     {
         await using var leader = new RestMember((200, "done"));
-        var run = await new Call(Given.Three(leader.Url)) { Input = "\n\n\nmaybe\nYES\n" }.RunAsync("switchover", "batman");
+        var run = await new Call(Given.Three(leader.Url)) { Input = "\n\n\nmaybe\nYES\n" }.RunAsync(
+            "switchover",
+            "batman"
+        );
         Assert.Contains("[y/N]: Error: invalid input\nAre you sure", run.Out, Ordinal);
         Assert.Single(leader.Asked);
     }
@@ -148,8 +185,11 @@ public class Switchover
 
     [Theory]
     [InlineData(412, "candidate does not exists", "Switchover failed, details: 412, candidate does not exists\n")]
-    [InlineData(503, "Switchover status unknown after 20 seconds; operation may still be in progress",
-        "Switchover result unknown, details: 503, Switchover status unknown after 20 seconds; operation may still be in progress\n")]
+    [InlineData(
+        503,
+        "Switchover status unknown after 20 seconds; operation may still be in progress",
+        "Switchover result unknown, details: 503, Switchover status unknown after 20 seconds; operation may still be in progress\n"
+    )]
     public async Task Reports_a_refusal_and_still_ends_with_0(int code, string body, string reported)
     {
         await using var leader = new RestMember((code, body));
@@ -164,7 +204,12 @@ public class Switchover
         await using var leader = new RestMember((501, "Server does not support this operation"), (200, "done"));
         var run = await new Call(Given.Three(leader.Url)).RunAsync("switchover", "batman", "--force");
         Assert.Equal(
-            ["""POST /switchover {"candidate":null,"leader":"n0"}""", """POST /failover {"candidate":null,"leader":"n0"}"""], leader.Asked);
+            [
+                """POST /switchover {"candidate":null,"leader":"n0"}""",
+                """POST /failover {"candidate":null,"leader":"n0"}""",
+            ],
+            leader.Asked
+        );
         Assert.Contains(" done\n", run.Out, Ordinal);
     }
 
@@ -172,11 +217,25 @@ public class Switchover
     public async Task Is_left_in_the_store_when_the_leader_cannot_be_reached()
     {
         var cluster = Given.Three(RestMember.Nobody);
-        var run = await new Call(cluster)
-            .RunAsync("switchover", "batman", "--force", "--candidate", "n2", "--scheduled", "2099-01-01T00:00Z");
+        var run = await new Call(cluster).RunAsync(
+            "switchover",
+            "batman",
+            "--force",
+            "--candidate",
+            "n2",
+            "--scheduled",
+            "2099-01-01T00:00Z"
+        );
         Assert.Equal(0, run.Code);
-        Assert.Contains("2023-09-13 17:30:15.12345 Could not switchover using Patroni api, falling back to DCS\n+ Cluster", run.Out, Ordinal);
-        Assert.Equal("""{"leader":"n0","member":"n2","scheduled_at":"2099-01-01T00:00:00+00:00"}""", cluster["failover"]);
+        Assert.Contains(
+            "2023-09-13 17:30:15.12345 Could not switchover using Patroni api, falling back to DCS\n+ Cluster",
+            run.Out,
+            Ordinal
+        );
+        Assert.Equal(
+            """{"leader":"n0","member":"n2","scheduled_at":"2099-01-01T00:00:00+00:00"}""",
+            cluster["failover"]
+        );
     }
 
     [Fact]
@@ -199,7 +258,9 @@ public class Switchover
         Assert.Contains("WARNING - Member n0 is not accessible: ", run.Error, Ordinal);
         Assert.EndsWith(
             "Error: The store did not confirm the switchover request: see the list command, then try again.\n",
-            run.Error, Ordinal);
+            run.Error,
+            Ordinal
+        );
     }
 }
 
@@ -212,7 +273,9 @@ public class Failover
         var run = await new Call(Given.Three(leader.Url)) { Input = "n1\ny\n" }.RunAsync("failover", "batman");
         Assert.Contains(
             "+\nCandidate ['n1', 'n2'] []: Are you sure you want to failover cluster batman, demoting current leader n0? [y/N]: ",
-            run.Out, Ordinal);
+            run.Out,
+            Ordinal
+        );
         Assert.Equal(["""POST /failover {"candidate":"n1"}"""], leader.Asked);
         Assert.Equal(0, run.Code);
     }

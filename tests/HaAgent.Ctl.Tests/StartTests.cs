@@ -18,8 +18,11 @@ public sealed class The_program : IAsyncLifetime
         _etcd = await EtcdServers.StartAsync();
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/leader", "n0");
         await EtcdCtl.RunAsync(
-            _etcd.Hosts, "put", "/service/batman/members/n0",
-            """{"conn_url":"postgres://127.0.0.1:1/postgres","api_url":"http://127.0.0.1:1/patroni","state":"running","role":"primary"}""");
+            _etcd.Hosts,
+            "put",
+            "/service/batman/members/n0",
+            """{"conn_url":"postgres://127.0.0.1:1/postgres","api_url":"http://127.0.0.1:1/patroni","state":"running","role":"primary"}"""
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -39,7 +42,11 @@ public sealed class The_program : IAsyncLifetime
 
     [Fact]
     public async Task Loads_the_database_driver_to_query() =>
-        Assert.Contains("Npgsql.dll", await LoadedByAsync("ERROR, SQLSTATE", "query", "batman", "-c", "select 1", "-w", "3600"), Ordinal);
+        Assert.Contains(
+            "Npgsql.dll",
+            await LoadedByAsync("ERROR, SQLSTATE", "query", "batman", "-c", "select 1", "-w", "3600"),
+            Ordinal
+        );
 
     /// <summary>The files that the process has mapped once it has printed.</summary>
     private async Task<string> LoadedByAsync(string printed, params string[] words)
@@ -50,11 +57,13 @@ public sealed class The_program : IAsyncLifetime
             {
                 LogFile = log,
                 Unprivileged = false,
-            });
-        await Eventually.HoldsAsync(
-            $"haagentctl has printed '{printed}'", Soon, () => process.HasExited
+            }
+        );
+        await Eventually.HoldsAsync($"haagentctl has printed '{printed}'", Soon, () =>
+            process.HasExited
                 ? throw new InvalidOperationException($"haagentctl has ended: {process.LastOutput()}")
-                : File.Exists(log) && File.ReadAllText(log).Contains(printed, Ordinal));
+                : File.Exists(log) && File.ReadAllText(log).Contains(printed, Ordinal)
+        );
         return await File.ReadAllTextAsync($"/proc/{process.Pid}/maps", TestContext.Current.CancellationToken);
     }
 }

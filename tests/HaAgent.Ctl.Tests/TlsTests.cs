@@ -29,7 +29,10 @@ public sealed class A_member_with_tls : IDisposable
     public async Task Is_trusted_by_the_configured_authority()
     {
         await using var member = new RestMember(Server("127.0.0.1"), (200, "{}"));
-        var run = await PauseAsync(member, new JsonObject { ["restapi"] = new JsonObject { ["cafile"] = _authorityFile } });
+        var run = await PauseAsync(
+            member,
+            new JsonObject { ["restapi"] = new JsonObject { ["cafile"] = _authorityFile } }
+        );
         Assert.Equal((0, "Success: cluster management is paused\n"), (run.Code, run.Out));
     }
 
@@ -69,15 +72,29 @@ public sealed class A_member_with_tls : IDisposable
     {
         var client = Signed("CN=operator", san: null);
         var file = _folder.Write("client.pem", client.ExportCertificatePem());
-        var key = _folder.Write("client.key", client.GetECDsaPrivateKey()!.ExportEncryptedPkcs8PrivateKeyPem(
-            "secret", new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000)));
+        var key = _folder.Write(
+            "client.key",
+            client
+                .GetECDsaPrivateKey()!
+                .ExportEncryptedPkcs8PrivateKeyPem(
+                    "secret",
+                    new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000)
+                )
+        );
         await using var member = new RestMember(Server("10.9.9.9"), (200, "{}"));
         var run = await PauseAsync(
-            member, Ctl(("certfile", file), ("keyfile", key), ("keyfile_password", "secret"), ("cacert", _authorityFile)), "-k");
+            member,
+            Ctl(("certfile", file), ("keyfile", key), ("keyfile_password", "secret"), ("cacert", _authorityFile)),
+            "-k"
+        );
         Assert.Equal((0, "CN=operator"), (run.Code, member.ClientCertificates[^1]));
 
         await using var stranger = new RestMember(Server("127.0.0.1"), (200, "{}"));
-        var untrusted = await PauseAsync(stranger, Ctl(("certfile", file), ("keyfile", key), ("keyfile_password", "secret")), "-k");
+        var untrusted = await PauseAsync(
+            stranger,
+            Ctl(("certfile", file), ("keyfile", key), ("keyfile_password", "secret")),
+            "-k"
+        );
         Assert.Equal(1, untrusted.Code);
         Assert.Empty(stranger.Asked);
     }
@@ -111,7 +128,11 @@ public sealed class A_member_with_tls : IDisposable
     private static Task<Outcome> PauseAsync(RestMember member, JsonObject configuration, params string[] globals)
     {
         var cluster = new StoredCluster { ["leader"] = "n0", ["members/n0"] = Given.Primary("10.0.0.1", member.Url) };
-        return new Call(cluster) { Configuration = configuration.ToJsonString() }.RunAsync([.. globals, "pause", "batman"]);
+        return new Call(cluster) { Configuration = configuration.ToJsonString() }.RunAsync([
+            .. globals,
+            "pause",
+            "batman",
+        ]);
     }
 
     private X509Certificate2 Server(string address)

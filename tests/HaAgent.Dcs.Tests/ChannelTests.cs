@@ -43,7 +43,9 @@ public sealed class A_call_of_etcd
     [InlineData(HttpStatusCode.OK)]
     public async Task Takes_a_proxy_s_page_for_no_word_of_the_server(HttpStatusCode code)
     {
-        var server = new Server(_ => new(code) { Version = HttpVersion.Version20, Content = new StringContent("<html>") });
+        var server = new Server(_ =>
+            new(code) { Version = HttpVersion.Version20, Content = new StringContent("<html>") }
+        );
         var status = (await server.AskAsync(Call)).Status;
         Assert.Equal((StatusCode.Unavailable, GrpcOrigin.Transport), (status.Code, status.Origin));
         Assert.Contains($"HTTP status {(int)code}", status.Message, StringComparison.Ordinal);
@@ -97,7 +99,8 @@ public sealed class A_call_of_etcd
 
     /// <summary>Stands where the connection would begin.</summary>
     /// <param name="answer">Null: it never answers.</param>
-    private sealed class Server(Func<HttpRequestMessage, HttpResponseMessage>? answer, TimeProvider? clock = null) : HttpMessageHandler
+    private sealed class Server(Func<HttpRequestMessage, HttpResponseMessage>? answer, TimeProvider? clock = null)
+        : HttpMessageHandler
     {
         private GrpcNetChannel? _channel;
         private CancellationToken _unanswered;
@@ -111,7 +114,10 @@ public sealed class A_call_of_etcd
         public Task<GrpcReply<RangeResponse>> AskAsync(GrpcCall call) =>
             Channel.UnaryAsync(EtcdMethods.Range, new(), call, TestAgent.Stop);
 
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
         {
             Asked.Add(request);
             if (answer is null)

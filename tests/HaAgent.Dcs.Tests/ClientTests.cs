@@ -38,11 +38,30 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
         await agent.WriteAsync(DcsRecord.Config, """{"ttl":30}""");
         var cluster = await ReadAsync();
         Assert.Equal(new NodeName("a"), cluster.LeaderName);
-        Assert.Equal(WriteOutcome.Written, await _client.WriteAsync(DcsRecord.Config, """{"ttl":20}""", cluster.Config!.Version, Soon, Stop));
-        Assert.Equal(WriteOutcome.Refused, await _client.WriteAsync(DcsRecord.Config, """{"ttl":25}""", cluster.Config!.Version, Soon, Stop));
-        Assert.Equal(WriteOutcome.Written, await _client.WriteAsync(DcsRecord.Failover, """{"member":"b"}""", null, Soon, Stop));
-        await Eventually.HoldsAsync("the agent to see it", TestAgent.Soon, () => agent.View.Failover.IsPresent && agent.View.Config!.Json == """{"ttl":20}""", TestAgent.Stop);
-        await Eventually.HoldsAsync("the agent to be told", TestAgent.Soon, () => agent.WasToldOf(DcsChange.Failover) && agent.WasToldOf(DcsChange.Config), TestAgent.Stop);
+        Assert.Equal(
+            WriteOutcome.Written,
+            await _client.WriteAsync(DcsRecord.Config, """{"ttl":20}""", cluster.Config!.Version, Soon, Stop)
+        );
+        Assert.Equal(
+            WriteOutcome.Refused,
+            await _client.WriteAsync(DcsRecord.Config, """{"ttl":25}""", cluster.Config!.Version, Soon, Stop)
+        );
+        Assert.Equal(
+            WriteOutcome.Written,
+            await _client.WriteAsync(DcsRecord.Failover, """{"member":"b"}""", null, Soon, Stop)
+        );
+        await Eventually.HoldsAsync(
+            "the agent to see it",
+            TestAgent.Soon,
+            () => agent.View.Failover.IsPresent && agent.View.Config!.Json == """{"ttl":20}""",
+            TestAgent.Stop
+        );
+        await Eventually.HoldsAsync(
+            "the agent to be told",
+            TestAgent.Soon,
+            () => agent.WasToldOf(DcsChange.Failover) && agent.WasToldOf(DcsChange.Config),
+            TestAgent.Stop
+        );
     }
 
     [Fact]
@@ -54,7 +73,10 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/members/x", "{}");
         Assert.Equal(WriteOutcome.Written, await _client.DeleteClusterAsync(Soon, Stop));
         var keys = await EtcdCtl.RunAsync(_etcd.Hosts, "get", "--prefix", "--keys-only", "/service");
-        Assert.Equal(["/service/batman", "/service/batman2/config"], keys.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal(
+            ["/service/batman", "/service/batman2/config"],
+            keys.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        );
     }
 
     [Fact]
@@ -81,7 +103,9 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
         nonsense.Start();
         var accepting = AnswerAsync(nonsense);
         using var client = Client($"127.0.0.1:{((System.Net.IPEndPoint)nonsense.LocalEndpoint).Port}");
-        Assert.IsType<DcsReading.Silent>(await client.ReadAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Stop));
+        Assert.IsType<DcsReading.Silent>(
+            await client.ReadAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Stop)
+        );
         nonsense.Stop();
         await accepting;
         Assert.Contains("HTTP", client.LastFailure, StringComparison.Ordinal);
@@ -115,12 +139,14 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
         Assert.IsType<DcsReading.Answered>(await client.ReadAsync(Soon, Stop));
     }
 
-    private static EtcdClient Client(string hosts) => new(
-        EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""),
-        EtcdTiming.Default,
-        TimeProvider.System,
-        new Random(3),
-        NullLogger.Instance);
+    private static EtcdClient Client(string hosts) =>
+        new(
+            EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""),
+            EtcdTiming.Default,
+            TimeProvider.System,
+            new Random(3),
+            NullLogger.Instance
+        );
 
     private static async Task AnswerAsync(System.Net.Sockets.TcpListener listener)
     {
@@ -132,7 +158,8 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
                 await client.GetStream().WriteAsync("HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray(), Stop);
                 await client.GetStream().CopyToAsync(Stream.Null, Stop); // it hangs up, not we: a reset would tell nothing
             }
-            catch (Exception e) when (e is System.Net.Sockets.SocketException or InvalidOperationException or IOException)
+            catch (Exception e)
+                when (e is System.Net.Sockets.SocketException or InvalidOperationException or IOException)
             {
                 return;
             }

@@ -27,17 +27,32 @@ internal sealed class TestDomain : IAsyncDisposable
     public async Task ServeAsync(params string[] records)
     {
         await StopAsync();
-        string[] known = [.. records.Select(record => record.Split(' ')).Select(r => $"--srv-host={r[0]}.example.test,{r[1]},{r[2]}")];
-        _process = ChildProcess.Start(new ChildProcessSpec(
-            InstalledPrograms.Dnsmasq,
-            [
-                "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--local=/test/", "--listen-address=127.0.0.1",
-                "--bind-interfaces", "--pid-file=", $"--user={ServiceUser.Name}", $"--port={_port}", .. known,
-            ])
-        {
-            LogFile = Path.Combine(_folder.Path, "dnsmasq.log"),
-            WorkingFolder = _folder.Path,
-        });
+        string[] known =
+        [
+            .. records.Select(record => record.Split(' ')).Select(r => $"--srv-host={r[0]}.example.test,{r[1]},{r[2]}"),
+        ];
+        _process = ChildProcess.Start(
+            new ChildProcessSpec(
+                InstalledPrograms.Dnsmasq,
+                [
+                    "--keep-in-foreground",
+                    "--conf-file=/dev/null",
+                    "--no-resolv",
+                    "--no-hosts",
+                    "--local=/test/",
+                    "--listen-address=127.0.0.1",
+                    "--bind-interfaces",
+                    "--pid-file=",
+                    $"--user={ServiceUser.Name}",
+                    $"--port={_port}",
+                    .. known,
+                ]
+            )
+            {
+                LogFile = Path.Combine(_folder.Path, "dnsmasq.log"),
+                WorkingFolder = _folder.Path,
+            }
+        );
         var dns = new NameServers(NameServers);
         await Eventually.HoldsAsync(
             "the name server answers",
@@ -53,7 +68,8 @@ internal sealed class TestDomain : IAsyncDisposable
                     return false;
                 }
             },
-            TestAgent.Stop);
+            TestAgent.Stop
+        );
     }
 
     public async Task StopAsync()
@@ -87,7 +103,14 @@ public sealed class Discovery_by_SRV_records : IAsyncLifetime
     {
         Assert.Equal(
             [new(IPAddress.Parse("10.0.0.1"), 53), new(IPAddress.Parse("fe80::1"), 53)],
-            NameServers.Read(["# comment", "search example.org", "nameserver 10.0.0.1 # dc1", "nameserver\tfe80::1 ", "nameserver what"]));
+            NameServers.Read([
+                "# comment",
+                "search example.org",
+                "nameserver 10.0.0.1 # dc1",
+                "nameserver\tfe80::1 ",
+                "nameserver what",
+            ])
+        );
         Assert.Equal([new(IPAddress.Loopback, 53)], NameServers.Read([]));
     }
 
@@ -104,43 +127,71 @@ public sealed class Discovery_by_SRV_records : IAsyncLifetime
 
         // While the names can be resolved by nobody, what is known is used on.
         await _domain.StopAsync();
-        Assert.Equal(WriteOutcome.Written, await agent.WriteMemberAsync("""{"state":"running"}""", Later, TestAgent.Stop));
+        Assert.Equal(
+            WriteOutcome.Written,
+            await agent.WriteMemberAsync("""{"state":"running"}""", Later, TestAgent.Stop)
+        );
 
         await first.KillAllAsync();
         await _domain.ServeAsync($"_etcd-client._tcp localhost {second.Members[0].ClientPort}");
         await Eventually.HoldsAsync(
             "the agent to find the other one",
             TestAgent.Soon,
-            async () => await agent.WriteMemberAsync("{}", Later, TestAgent.Stop) == WriteOutcome.Written
+            async () =>
+                await agent.WriteMemberAsync("{}", Later, TestAgent.Stop) == WriteOutcome.Written
                 && await second.ReadAsync("/service/batman/members/a") is not null,
-            TestAgent.Stop);
+            TestAgent.Stop
+        );
     }
 
     [Fact]
     public async Task Knows_the_services_in_their_order_suffixes_and_servers_that_name_their_clients_port()
     {
         await using var etcd = await EtcdServers.StartAsync();
-        await _domain.ServeAsync("_etcd-client._tcp a 1", "_etcd-client-ssl._tcp b 2", "_etcd-prod._tcp c 3", $"_etcd-server-lab._tcp localhost {etcd.Members[0].PeerPort}");
+        await _domain.ServeAsync(
+            "_etcd-client._tcp a 1",
+            "_etcd-client-ssl._tcp b 2",
+            "_etcd-prod._tcp c 3",
+            $"_etcd-server-lab._tcp localhost {etcd.Members[0].PeerPort}"
+        );
         Assert.Equal(["https://b:2/"], await FindAsync("""{"srv":"example.test"}"""));
         Assert.Equal(["http://c:3/"], await FindAsync("""{"discovery_srv":"example.test.","srv_suffix":"prod"}"""));
-        Assert.Equal([etcd.Members[0].ClientUrl + "/"], await FindAsync("""{"srv_domain":"example.test","srv_suffix":"lab"}"""));
-        var nothing = await Assert.ThrowsAsync<IOException>(() => FindAsync("""{"srv":"example.test","srv_suffix":"none"}"""));
-        Assert.Equal("example.test has no SRV record of etcd, such as _etcd-client-none._tcp.example.test", nothing.Message);
+        Assert.Equal(
+            [etcd.Members[0].ClientUrl + "/"],
+            await FindAsync("""{"srv_domain":"example.test","srv_suffix":"lab"}""")
+        );
+        var nothing = await Assert.ThrowsAsync<IOException>(() =>
+            FindAsync("""{"srv":"example.test","srv_suffix":"none"}""")
+        );
+        Assert.Equal(
+            "example.test has no SRV record of etcd, such as _etcd-client-none._tcp.example.test",
+            nothing.Message
+        );
 
         // Where TLS is asked for, what is without it may be anybody's.
-        var plain = await Assert.ThrowsAsync<IOException>(() => FindAsync("""{"srv":"example.test","srv_suffix":"prod","protocol":"https"}"""));
+        var plain = await Assert.ThrowsAsync<IOException>(() =>
+            FindAsync("""{"srv":"example.test","srv_suffix":"prod","protocol":"https"}""")
+        );
         Assert.Equal(
-            "example.test has no SRV record of an etcd with TLS, which etcd3 asks for, such as _etcd-client-ssl-prod._tcp.example.test", plain.Message);
+            "example.test has no SRV record of an etcd with TLS, which etcd3 asks for, such as _etcd-client-ssl-prod._tcp.example.test",
+            plain.Message
+        );
 
         await _domain.StopAsync();
         var silence = await Assert.ThrowsAsync<IOException>(() => FindAsync("""{"srv":"example.test"}"""));
-        Assert.StartsWith("no name server answered for _etcd-client-ssl._tcp.example.test (127.0.0.1:", silence.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "no name server answered for _etcd-client-ssl._tcp.example.test (127.0.0.1:",
+            silence.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Takes_more_records_than_fit_into_a_datagram()
     {
-        await _domain.ServeAsync([.. Enumerable.Range(1, 60).Select(i => $"_etcd._tcp a-rather-long-name-of-a-host-number-{i} {i}")]);
+        await _domain.ServeAsync([
+            .. Enumerable.Range(1, 60).Select(i => $"_etcd._tcp a-rather-long-name-of-a-host-number-{i} {i}"),
+        ]);
         Assert.Equal(60, (await FindAsync("""{"srv":"example.test"}""")).Count);
     }
 
@@ -174,7 +225,12 @@ public sealed class Discovery_by_SRV_records : IAsyncLifetime
 /// <summary>What stands for a domain among the endpoints of etcd: a renewal of the lease may come there too.</summary>
 public sealed class The_endpoint_of_a_domain
 {
-    private static readonly EtcdOptions Options = EtcdOptions.Read(new() { ["srv"] = "example.test" }, "batman", "service", "a");
+    private static readonly EtcdOptions Options = EtcdOptions.Read(
+        new() { ["srv"] = "example.test" },
+        "batman",
+        "service",
+        "a"
+    );
 
     [Fact]
     public async Task Keeps_nobody_who_has_another_to_ask_or_no_time_left()
@@ -183,7 +239,12 @@ public sealed class The_endpoint_of_a_domain
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var dns = new NameServers([(IPEndPoint)silent.LocalEndPoint!]);
         using var endpoints = Endpoints();
-        using var channel = new SrvChannel(new(Options, dns, TimeProvider.System), endpoints, new StoppedClock(), NullLogger.Instance);
+        using var channel = new SrvChannel(
+            new(Options, dns, TimeProvider.System),
+            endpoints,
+            new StoppedClock(),
+            NullLogger.Instance
+        );
         Assert.False((await AskAsync(TimeSpan.FromSeconds(-1))).IsOk);
         endpoints.Found([new("http://a:2379")]);
         Assert.False((await AskAsync(TimeSpan.FromSeconds(10)).WaitAsync(TestAgent.Soon, TestAgent.Stop)).IsOk);
@@ -199,10 +260,14 @@ public sealed class The_endpoint_of_a_domain
         endpoints.Found([new("http://a:2379")]);
         endpoints.Learn(endpoints.Current, [new("http://b:2379")], members: 2);
         endpoints.Found([new("http://gone:2379")]);
-        Assert.Equal([new("http://gone:2379"), new("http://a:2379"), new("http://b:2379"), Options.Endpoints[0]], endpoints.All);
+        Assert.Equal(
+            [new("http://gone:2379"), new("http://a:2379"), new("http://b:2379"), Options.Endpoints[0]],
+            endpoints.All
+        );
     }
 
-    private static EtcdEndpoints Endpoints() => new(Options.Endpoints, _ => throw new InvalidOperationException("nobody is called"), new Random(7));
+    private static EtcdEndpoints Endpoints() =>
+        new(Options.Endpoints, _ => throw new InvalidOperationException("nobody is called"), new Random(7));
 
     /// <summary>Its timers never fire.</summary>
     private sealed class StoppedClock : TimeProvider
@@ -236,8 +301,42 @@ public sealed class An_answer_of_a_name_server
         // An alias, and a record with a compressed name.
         byte[] records =
         [
-            0xC0, 12, 0, 5, 0, 1, 0, 0, 0, 9, 0, 2, 0xC0, 12,
-            0xC0, 12, 0, 33, 0, 1, 0, 0, 0, 9, 0, 10, 0, 1, 0, 2, 0x09, 0x4B, 1, (byte)'a', 0xC0, 23,
+            0xC0,
+            12,
+            0,
+            5,
+            0,
+            1,
+            0,
+            0,
+            0,
+            9,
+            0,
+            2,
+            0xC0,
+            12,
+            0xC0,
+            12,
+            0,
+            33,
+            0,
+            1,
+            0,
+            0,
+            0,
+            9,
+            0,
+            10,
+            0,
+            1,
+            0,
+            2,
+            0x09,
+            0x4B,
+            1,
+            (byte)'a',
+            0xC0,
+            23,
         ];
         byte[] Whole(byte[] question) => [.. Answer(question, code: 0, answers: 2), .. records];
         await using (var right = new ScriptedNameServer(Whole))

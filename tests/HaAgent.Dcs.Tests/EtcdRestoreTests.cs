@@ -16,8 +16,11 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     private const string Leader = "/service/batman/leader";
 
     /// <summary>The TTL is longer than any wait here, so that no test passes because a lease has expired.</summary>
-    private static readonly EtcdTiming Timing =
-        new(TimeSpan.FromMinutes(10), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
+    private static readonly EtcdTiming Timing = new(
+        TimeSpan.FromMinutes(10),
+        TimeSpan.FromSeconds(10),
+        TimeSpan.FromSeconds(10)
+    );
 
     private readonly TempFolder _folder = TempFolder.Create("snapshot");
     private EtcdServers _etcd = null!;
@@ -206,7 +209,8 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
             "a new epoch",
             TestAgent.Soon,
             () => agent.Dcs.Latest is DcsReading.Answered { Cluster: var now } && now.Epoch != before.Epoch,
-            TestAgent.Stop);
+            TestAgent.Stop
+        );
         TestContext.Current.TestOutputHelper?.WriteLine($"new epoch {took.TotalSeconds:F2} s after etcd was healthy");
         return agent.View;
     }
@@ -218,7 +222,12 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         Assert.True(answer.Outcome == LeaseOutcome.Held, answer.Detail);
         Assert.Equal(answer.LeaseId, (await agent.RenewAsync()).LeaseId);
         var written = await agent.Dcs.WriteWhileLeadingAsync(
-            DcsRecord.Sync, "{}", DcsVersion.Absent, agent.NotAfter, TestAgent.Stop);
+            DcsRecord.Sync,
+            "{}",
+            DcsVersion.Absent,
+            agent.NotAfter,
+            TestAgent.Stop
+        );
         Assert.Equal(WriteOutcome.Written, written);
         Assert.Equal("a", agent.View.LeaderName.Value);
         return answer;
@@ -271,7 +280,11 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         private sealed class Channel(GapBeforeWatch gap, IGrpcChannel inner) : IGrpcChannel
         {
             public async Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
-                GrpcMethod<TRequest, TResponse> method, TRequest request, GrpcCall call, CancellationToken stop)
+                GrpcMethod<TRequest, TResponse> method,
+                TRequest request,
+                GrpcCall call,
+                CancellationToken stop
+            )
                 where TRequest : class
                 where TResponse : class
             {
@@ -281,7 +294,10 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
             }
 
             public async Task<GrpcReply<IWatchStream>> WatchAsync(
-                WatchRequest request, GrpcCall call, CancellationToken stop)
+                WatchRequest request,
+                GrpcCall call,
+                CancellationToken stop
+            )
             {
                 await gap.PassAsync();
                 return await inner.WatchAsync(request, call, stop);

@@ -14,7 +14,11 @@ internal sealed class LaggingMember
     private sealed class Channel(LaggingMember member, Uri address, IGrpcChannel inner) : IGrpcChannel
     {
         public async Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
-            GrpcMethod<TRequest, TResponse> method, TRequest request, GrpcCall call, CancellationToken stop)
+            GrpcMethod<TRequest, TResponse> method,
+            TRequest request,
+            GrpcCall call,
+            CancellationToken stop
+        )
             where TRequest : class
             where TResponse : class
         {

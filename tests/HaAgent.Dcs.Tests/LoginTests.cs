@@ -36,14 +36,28 @@ public sealed class A_login_at_etcd : IAsyncLifetime
     {
         (string What, Func<Task<bool>> Do)[] steps =
         [
-            ("create", async () => await _agent.Dcs.CreateAsync(DcsRecord.Initialize, "7000000000000000001", _agent.NotAfter, TestAgent.Stop) == WriteOutcome.Written),
+            ("create", async () =>
+                await _agent.Dcs.CreateAsync(
+                    DcsRecord.Initialize,
+                    "7000000000000000001",
+                    _agent.NotAfter,
+                    TestAgent.Stop
+                ) == WriteOutcome.Written
+            ),
             ("member", async () => await _agent.WriteMemberAsync("""{"state":"running"}""") == WriteOutcome.Written),
             ("acquire", async () => (await _agent.AcquireAsync()).Outcome == LeaseOutcome.Held),
             ("renew", async () => (await _agent.RenewAsync()).Outcome == LeaseOutcome.Held),
-            ("write", async () => await _agent.WriteAsync(DcsRecord.Status, """{"optime":5}""") == WriteOutcome.Written),
-            ("read", async () => await _agent.Dcs.ReadFreshAsync(_agent.NotAfter, TestAgent.Stop) is DcsReading.Answered),
+            ("write", async () =>
+                await _agent.WriteAsync(DcsRecord.Status, """{"optime":5}""") == WriteOutcome.Written
+            ),
+            ("read", async () =>
+                await _agent.Dcs.ReadFreshAsync(_agent.NotAfter, TestAgent.Stop) is DcsReading.Answered
+            ),
             ("renew again", async () => (await _agent.RenewAsync()).Outcome == LeaseOutcome.Held),
-            ("delete", async () => await _agent.Dcs.DeleteAsync(DcsRecord.Initialize, null, _agent.NotAfter, TestAgent.Stop) == WriteOutcome.Written),
+            ("delete", async () =>
+                await _agent.Dcs.DeleteAsync(DcsRecord.Initialize, null, _agent.NotAfter, TestAgent.Stop)
+                == WriteOutcome.Written
+            ),
             ("release", async () => await _agent.ReleaseAsync() == WriteOutcome.Written),
         ];
         foreach (var (what, step) in steps)
@@ -55,7 +69,12 @@ public sealed class A_login_at_etcd : IAsyncLifetime
         // The watch is a call like others, only longer.
         await VoidTokensAsync();
         await _etcd.WriteAsync("/service/batman/leader", "somebody");
-        await Eventually.HoldsAsync("the watch to show it", TestAgent.Soon, () => _agent.View.LeaderName.Value == "somebody", TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the watch to show it",
+            TestAgent.Soon,
+            () => _agent.View.LeaderName.Value == "somebody",
+            TestAgent.Stop
+        );
     }
 
     [Fact]
@@ -108,7 +127,8 @@ public sealed class A_login_at_etcd : IAsyncLifetime
         return _agent.Dcs.UseAsync(EtcdOptions.Read(section, "batman", "service", "a"), TestAgent.Stop);
     }
 
-    private static JsonObject Section(string password, string user = User) => new() { ["username"] = user, ["password"] = password };
+    private static JsonObject Section(string password, string user = User) =>
+        new() { ["username"] = user, ["password"] = password };
 }
 
 /// <summary>The token of a login, which several calls use at a time.</summary>
@@ -118,7 +138,13 @@ public sealed class A_token
     public async Task Stays_in_use_until_there_is_another()
     {
         var login = new EtcdLogin(new("haagent", "secret"), "etcd3", new(NullLogger.Instance), NullLogger.Instance);
-        Assert.True((await login.AuthenticateAsync(Answering(Task.FromResult(GrpcReply<AuthenticateResponse>.Of(new() { Token = "first" }))))).IsOk);
+        Assert.True(
+            (
+                await login.AuthenticateAsync(
+                    Answering(Task.FromResult(GrpcReply<AuthenticateResponse>.Of(new() { Token = "first" })))
+                )
+            ).IsOk
+        );
 
         var answer = new TaskCompletionSource<GrpcReply<AuthenticateResponse>>();
         var again = login.AuthenticateAsync(Answering(answer.Task));

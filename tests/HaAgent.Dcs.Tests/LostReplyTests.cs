@@ -12,8 +12,11 @@ namespace HaAgent.Dcs.Tests;
 /// <summary>The effect took place, the answer was lost.</summary>
 public sealed class A_lost_reply : IAsyncLifetime
 {
-    private static readonly EtcdTiming Timing =
-        new(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(6));
+    private static readonly EtcdTiming Timing = new(
+        TimeSpan.FromSeconds(30),
+        TimeSpan.FromSeconds(10),
+        TimeSpan.FromSeconds(6)
+    );
 
     private EtcdServers _etcd = null!;
     private LossyProxy _proxy = null!;
@@ -24,7 +27,12 @@ public sealed class A_lost_reply : IAsyncLifetime
     {
         _etcd = await EtcdServers.StartAsync();
         _proxy = new(_etcd.Members[0].ClientPort);
-        _agent = await TestAgent.StartReadyAsync("a", _proxy.Endpoint, Timing, new JsonObject { ["use_proxies"] = true });
+        _agent = await TestAgent.StartReadyAsync(
+            "a",
+            _proxy.Endpoint,
+            Timing,
+            new JsonObject { ["use_proxies"] = true }
+        );
         _witness = await TestAgent.StartReadyAsync("w", _etcd.Hosts, Timing);
     }
 
@@ -43,7 +51,12 @@ public sealed class A_lost_reply : IAsyncLifetime
         await _agent.Dcs.KeepSessionAsync(_agent.NotAfter, TestAgent.Stop);
         _proxy.LoseAnswers();
         var acquiring = _agent.AcquireAsync();
-        await Eventually.HoldsAsync("the key to be taken", TestAgent.Soon, () => _witness.View.LeaderName == new NodeName("a"), TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the key to be taken",
+            TestAgent.Soon,
+            () => _witness.View.LeaderName == new NodeName("a"),
+            TestAgent.Stop
+        );
         _proxy.HealNewConnections();
         var answer = await acquiring;
         Assert.Equal(LeaseOutcome.Held, answer.Outcome);
@@ -74,8 +87,14 @@ public sealed class A_lost_reply : IAsyncLifetime
         using var late = Late();
         const string Leader = "/service/batman/leader";
         var write = await late.TransactAsync(
-            EtcdPath.Lease, Leader, EtcdTransactions.DeleteIfHolds(Leader, "a", before.LeaseId), EtcdEffort.UntilDeadline, _ => false,
-            _agent.NotAfter, TestAgent.Stop);
+            EtcdPath.Lease,
+            Leader,
+            EtcdTransactions.DeleteIfHolds(Leader, "a", before.LeaseId),
+            EtcdEffort.UntilDeadline,
+            _ => false,
+            _agent.NotAfter,
+            TestAgent.Stop
+        );
         Assert.Equal(WriteOutcome.Refused, write.Outcome);
         Assert.Equal(again.LeaseId, write.Key?.Lease);
     }
@@ -85,8 +104,19 @@ public sealed class A_lost_reply : IAsyncLifetime
     {
         await _agent.AcquireAsync();
         _proxy.LoseAnswers();
-        var writing = _agent.Dcs.WriteWhileLeadingAsync(DcsRecord.Sync, """{"leader":"a"}""", DcsVersion.Absent, _agent.NotAfter, TestAgent.Stop);
-        await Eventually.HoldsAsync("the write to arrive", TestAgent.Soon, () => _witness.View.Sync.IsActive, TestAgent.Stop);
+        var writing = _agent.Dcs.WriteWhileLeadingAsync(
+            DcsRecord.Sync,
+            """{"leader":"a"}""",
+            DcsVersion.Absent,
+            _agent.NotAfter,
+            TestAgent.Stop
+        );
+        await Eventually.HoldsAsync(
+            "the write to arrive",
+            TestAgent.Soon,
+            () => _witness.View.Sync.IsActive,
+            TestAgent.Stop
+        );
         _proxy.HealNewConnections();
         Assert.Equal(WriteOutcome.Written, await writing);
     }
@@ -98,7 +128,13 @@ public sealed class A_lost_reply : IAsyncLifetime
         const string Sync = "/service/batman/sync";
         const string Leader = "/service/batman/leader";
         var before = await _agent.AcquireAsync();
-        var term = new LeaderTerm(before.LeaseId, ((DcsReading.Answered)await _witness.Dcs.ReadFreshAsync(_witness.NotAfter, TestAgent.Stop)).Cluster.Leader!.CreateRevision);
+        var term = new LeaderTerm(
+            before.LeaseId,
+            ((DcsReading.Answered)await _witness.Dcs.ReadFreshAsync(_witness.NotAfter, TestAgent.Stop))
+                .Cluster
+                .Leader!
+                .CreateRevision
+        );
         await _agent.ReleaseAsync();
         Assert.Equal(LeaseOutcome.Held, (await _witness.AcquireAsync()).Outcome);
         using var late = Late();
@@ -107,12 +143,23 @@ public sealed class A_lost_reply : IAsyncLifetime
         await _witness.ReleaseAsync();
         Assert.Equal(before.LeaseId, (await _agent.AcquireAsync()).LeaseId);
         Assert.Equal(WriteOutcome.Refused, await WriteAsync(term));
-        var now = ((DcsReading.Answered)await _witness.Dcs.ReadFreshAsync(_witness.NotAfter, TestAgent.Stop)).Cluster.Leader!;
+        var now = ((DcsReading.Answered)await _witness.Dcs.ReadFreshAsync(_witness.NotAfter, TestAgent.Stop))
+            .Cluster
+            .Leader!;
         Assert.Equal(WriteOutcome.Written, await WriteAsync(new(now.LeaseId, now.CreateRevision)));
 
-        async Task<WriteOutcome> WriteAsync(LeaderTerm of) => (await late.TransactAsync(
-            EtcdPath.Bulk, Sync, EtcdTransactions.SetWhileLeading(Sync, "{}", 0, Leader, "a", of), EtcdEffort.Once, _ => false,
-            _agent.NotAfter, TestAgent.Stop)).Outcome;
+        async Task<WriteOutcome> WriteAsync(LeaderTerm of) =>
+            (
+                await late.TransactAsync(
+                    EtcdPath.Bulk,
+                    Sync,
+                    EtcdTransactions.SetWhileLeading(Sync, "{}", 0, Leader, "a", of),
+                    EtcdEffort.Once,
+                    _ => false,
+                    _agent.NotAfter,
+                    TestAgent.Stop
+                )
+            ).Outcome;
     }
 
     [Fact]
@@ -124,22 +171,40 @@ public sealed class A_lost_reply : IAsyncLifetime
         _proxy.LoseAnswers();
         var before = Instant.Now(TimeProvider.System);
         var renewing = _agent.RenewAsync();
-        await Eventually.HoldsAsync("the first try to be given up", TestAgent.Soon, () => endpoint.Channel(EtcdPath.Lease) != channel, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the first try to be given up",
+            TestAgent.Soon,
+            () => endpoint.Channel(EtcdPath.Lease) != channel,
+            TestAgent.Stop
+        );
         _proxy.HealNewConnections();
         var renewed = await renewing;
         Assert.Equal(LeaseOutcome.Held, renewed.Outcome);
         // Two seconds of the six: what confirmed it was sent after the first try was given up.
-        Assert.True(renewed.SentAt - before > TimeSpan.FromSeconds(1.5), $"counted from {renewed.SentAt - before} after the start");
+        Assert.True(
+            renewed.SentAt - before > TimeSpan.FromSeconds(1.5),
+            $"counted from {renewed.SentAt - before} after the start"
+        );
     }
 
     [Fact]
     public async Task To_a_configuration_write_is_read_back()
     {
         await _agent.WriteAsync(DcsRecord.Config, """{"ttl":30}""");
-        await Eventually.HoldsAsync("the first configuration", TestAgent.Soon, () => _witness.View.Config is not null, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the first configuration",
+            TestAgent.Soon,
+            () => _witness.View.Config is not null,
+            TestAgent.Stop
+        );
         _proxy.LoseAnswers();
         var writing = _agent.WriteAsync(DcsRecord.Config, """{"ttl":20}""", _witness.View.Config!.Version);
-        await Eventually.HoldsAsync("the write to arrive", TestAgent.Soon, () => _witness.View.Config!.Json.Contains("20", StringComparison.Ordinal), TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the write to arrive",
+            TestAgent.Soon,
+            () => _witness.View.Config!.Json.Contains("20", StringComparison.Ordinal),
+            TestAgent.Stop
+        );
         _proxy.HealNewConnections();
         Assert.Equal(WriteOutcome.Written, await writing);
     }
@@ -150,7 +215,12 @@ public sealed class A_lost_reply : IAsyncLifetime
         await _agent.WriteMemberAsync("""{"state":"stopped","role":"uninitialized"}""");
         _proxy.LoseAnswers();
         var claiming = _agent.Dcs.CreateAsync(DcsRecord.Initialize, "", _agent.NotAfter, TestAgent.Stop);
-        await Eventually.HoldsAsync("the claim to arrive", TestAgent.Soon, () => _witness.View.Initialize is not null, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the claim to arrive",
+            TestAgent.Soon,
+            () => _witness.View.Initialize is not null,
+            TestAgent.Stop
+        );
         _proxy.HealNewConnections();
         Assert.Equal(WriteOutcome.Written, await claiming);
     }
@@ -164,7 +234,12 @@ public sealed class A_lost_reply : IAsyncLifetime
         var channel = endpoint.Channel(EtcdPath.Bulk);
         _proxy.LoseAnswers();
         var claiming = _agent.Dcs.CreateAsync(DcsRecord.Initialize, "", _agent.NotAfter, TestAgent.Stop);
-        await Eventually.HoldsAsync("the first try to be given up", TestAgent.Soon, () => endpoint.Channel(EtcdPath.Bulk) != channel, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the first try to be given up",
+            TestAgent.Soon,
+            () => endpoint.Channel(EtcdPath.Bulk) != channel,
+            TestAgent.Stop
+        );
         _proxy.HealNewConnections();
         Assert.NotEqual(WriteOutcome.Written, await claiming);
     }
@@ -176,18 +251,36 @@ public sealed class A_lost_reply : IAsyncLifetime
             "b",
             _proxy.Endpoint,
             new(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3)),
-            new JsonObject { ["use_proxies"] = true });
+            new JsonObject { ["use_proxies"] = true }
+        );
         _proxy.LoseAnswers();
         await _witness.AcquireAsync();
-        var silent = await Eventually.HoldsAsync("the picture to be withdrawn", TestAgent.Soon, () => agent.Dcs.Latest is DcsReading.Silent, TestAgent.Stop);
-        TestContext.Current.TestOutputHelper?.WriteLine($"half-open watch: picture withdrawn after {silent.TotalSeconds:F1} s");
+        var silent = await Eventually.HoldsAsync(
+            "the picture to be withdrawn",
+            TestAgent.Soon,
+            () => agent.Dcs.Latest is DcsReading.Silent,
+            TestAgent.Stop
+        );
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"half-open watch: picture withdrawn after {silent.TotalSeconds:F1} s"
+        );
         _proxy.HealNewConnections();
-        var back = await Eventually.HoldsAsync("the picture to come back", TestAgent.Soon, () => agent.Dcs.Latest is DcsReading.Answered { Cluster.IsUnlocked: false }, TestAgent.Stop);
+        var back = await Eventually.HoldsAsync(
+            "the picture to come back",
+            TestAgent.Soon,
+            () => agent.Dcs.Latest is DcsReading.Answered { Cluster.IsUnlocked: false },
+            TestAgent.Stop
+        );
         TestContext.Current.TestOutputHelper?.WriteLine($"and back after {back.TotalSeconds:F1} s");
     }
 
     /// <summary>Sends what would have been under way all the time.</summary>
-    private EtcdClient Late() => new(
-        EtcdOptions.Read(new JsonObject { ["hosts"] = _etcd.Hosts }, "batman", "service", "late"), Timing, TimeProvider.System, new Random(7),
-        NullLogger.Instance);
+    private EtcdClient Late() =>
+        new(
+            EtcdOptions.Read(new JsonObject { ["hosts"] = _etcd.Hosts }, "batman", "service", "late"),
+            Timing,
+            TimeProvider.System,
+            new Random(7),
+            NullLogger.Instance
+        );
 }

@@ -21,7 +21,10 @@ public sealed class Keys_of_the_old_protocol
         await using var agent = await TestAgent.StartReadyAsync("a", etcd.Hosts);
         Assert.IsType<OldKeys.None>(await AskAsync(agent));
 
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new(etcd.Members[0].ClientUrl) };
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
+        {
+            BaseAddress = new(etcd.Members[0].ClientUrl),
+        };
         await PutAsync("/leader");
         var found = Assert.IsType<OldKeys.Found>(await AskAsync(agent));
         Assert.Equal(etcd.Members[0].ClientUrl + Path, found.Url);
@@ -36,7 +39,9 @@ public sealed class Keys_of_the_old_protocol
         async Task PutAsync(string key)
         {
             using var value = new StringContent("value=a", Encoding.ASCII, "application/x-www-form-urlencoded");
-            (await http.PutAsync(new Uri(Path + key, UriKind.Relative), value, TestAgent.Stop)).EnsureSuccessStatusCode();
+            (
+                await http.PutAsync(new Uri(Path + key, UriKind.Relative), value, TestAgent.Stop)
+            ).EnsureSuccessStatusCode();
         }
     }
 
@@ -50,7 +55,11 @@ public sealed class Keys_of_the_old_protocol
         Assert.IsType<OldKeys.Unclear>(await AskAsync(agent));
 
         // Who is told of one member only asks the others too.
-        await using var narrow = await TestAgent.StartReadyAsync("b", etcd.Members[0].Endpoint, section: new() { ["use_proxies"] = true });
+        await using var narrow = await TestAgent.StartReadyAsync(
+            "b",
+            etcd.Members[0].Endpoint,
+            section: new() { ["use_proxies"] = true }
+        );
         Assert.IsType<OldKeys.Unclear>(await AskAsync(narrow));
         await etcd.KillAllAsync();
         Assert.IsType<OldKeys.Unclear>(await AskAsync(agent));
@@ -74,7 +83,8 @@ public sealed class Keys_of_the_old_protocol
         Assert.Equal("http://a:1/, http://b:1/, ", Text(Addresses(list, answered, isProxy: false)));
         Assert.Equal("http://a:1/, , , http://b:1/", Text(Addresses(list, answered, isProxy: true)));
 
-        static string Text(ImmutableArray<ImmutableArray<Uri>> members) => string.Join(", ", members.Select(urls => string.Join(' ', urls)));
+        static string Text(ImmutableArray<ImmutableArray<Uri>> members) =>
+            string.Join(", ", members.Select(urls => string.Join(' ', urls)));
     }
 
     [Fact]
@@ -84,10 +94,22 @@ public sealed class Keys_of_the_old_protocol
         server.Start();
         var accepting = server.AcceptTcpClientAsync(TestAgent.Stop);
         var options = EtcdOptions.Read(new() { ["host"] = server.LocalEndpoint.ToString() }, "batman", "service", "a");
-        var asking = OldKeySpace.AskAsync(options, [options.Endpoints], TestAgent.Soon, TimeProvider.System, TestAgent.Stop);
+        var asking = OldKeySpace.AskAsync(
+            options,
+            [options.Endpoints],
+            TestAgent.Soon,
+            TimeProvider.System,
+            TestAgent.Stop
+        );
         using var client = await accepting;
-        await client.GetStream().WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 2000000000\r\n\r\n"u8.ToArray(), TestAgent.Stop);
-        Assert.DoesNotContain("no answer in time", Assert.IsType<OldKeys.Unclear>(await asking).Why, StringComparison.Ordinal);
+        await client
+            .GetStream()
+            .WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 2000000000\r\n\r\n"u8.ToArray(), TestAgent.Stop);
+        Assert.DoesNotContain(
+            "no answer in time",
+            Assert.IsType<OldKeys.Unclear>(await asking).Why,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -100,8 +122,13 @@ public sealed class Keys_of_the_old_protocol
     [InlineData(200, "", Answer.Unclear)]
     [InlineData(200, "[]", Answer.Unclear)]
     [InlineData(200, """{"node":{"key":"/a","dir":true,"nodes":[{"key":"/a/b","dir":true}]}}""", Answer.NoKeys)]
-    [InlineData(200, """{"node":{"key":"/a","dir":true,"nodes":[{"key":"/a/b","dir":true},{"key":"/a/c","value":""}]}}""", Answer.HasKeys)]
-    internal void Are_judged_by_what_etcd_itself_says(int code, string body, Answer expected) => Assert.Equal(expected, Judge(code, body));
+    [InlineData(
+        200,
+        """{"node":{"key":"/a","dir":true,"nodes":[{"key":"/a/b","dir":true},{"key":"/a/c","value":""}]}}""",
+        Answer.HasKeys
+    )]
+    internal void Are_judged_by_what_etcd_itself_says(int code, string body, Answer expected) =>
+        Assert.Equal(expected, Judge(code, body));
 
     [Theory]
     [InlineData("Unclear NotServed HasKeys", "Found")]
@@ -115,5 +142,6 @@ public sealed class Keys_of_the_old_protocol
         Assert.Equal(expected, verdict.GetType().Name);
     }
 
-    private static Task<OldKeys> AskAsync(TestAgent agent) => agent.Dcs.AskOldKeysAsync(TimeSpan.FromSeconds(10), TestAgent.Stop);
+    private static Task<OldKeys> AskAsync(TestAgent agent) =>
+        agent.Dcs.AskOldKeysAsync(TimeSpan.FromSeconds(10), TestAgent.Stop);
 }

@@ -23,7 +23,12 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         _witness = await TestAgent.StartReadyAsync("b", _etcd.Hosts);
         await _agent.AcquireAsync();
         await _agent.WriteMemberAsync("""{"state":"running"}""");
-        await Eventually.HoldsAsync("a to lead", TestAgent.Soon, () => !_witness.View.IsUnlocked && _witness.View.Members.Length == 1, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "a to lead",
+            TestAgent.Soon,
+            () => !_witness.View.IsUnlocked && _witness.View.Members.Length == 1,
+            TestAgent.Stop
+        );
         _agent.ForgetChanges();
     }
 
@@ -38,7 +43,12 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     public async Task Who_deletes_the_leader_key_is_noticed_at_once_and_no_renewal_brings_it_back()
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "del", Leader);
-        var took = await Eventually.HoldsAsync("the leader to be told", TestAgent.Soon, () => _agent.WasToldOf(DcsChange.Leader), TestAgent.Stop);
+        var took = await Eventually.HoldsAsync(
+            "the leader to be told",
+            TestAgent.Soon,
+            () => _agent.WasToldOf(DcsChange.Leader),
+            TestAgent.Stop
+        );
         TestContext.Current.TestOutputHelper?.WriteLine($"told {took.TotalMilliseconds:F0} ms after etcdctl had ended");
         Assert.True(_agent.View.IsUnlocked);
         Assert.Equal(LeaseOutcome.NotHeld, (await _agent.RenewAsync()).Outcome);
@@ -98,8 +108,11 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         foreach (var agent in (TestAgent[])[_witness, _agent])
         {
             await Eventually.HoldsAsync(
-                "nobody leads", TestAgent.Soon,
-                () => agent.Dcs.Latest is DcsReading.Answered { Cluster: { IsUnlocked: true, Members: [] } }, TestAgent.Stop);
+                "nobody leads",
+                TestAgent.Soon,
+                () => agent.Dcs.Latest is DcsReading.Answered { Cluster: { IsUnlocked: true, Members: [] } },
+                TestAgent.Stop
+            );
         }
 
         Assert.Equal(LeaseOutcome.NotHeld, (await _agent.RenewAsync()).Outcome);
@@ -109,7 +122,12 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     public async Task Who_writes_another_name_into_the_leader_key_ends_the_lease_on_it()
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", Leader, "somebody");
-        await Eventually.HoldsAsync("the leader to be told", TestAgent.Soon, () => _agent.WasToldOf(DcsChange.Leader), TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the leader to be told",
+            TestAgent.Soon,
+            () => _agent.WasToldOf(DcsChange.Leader),
+            TestAgent.Stop
+        );
         Assert.Equal(new NodeName("somebody"), _agent.View.LeaderName);
         Assert.Equal(LeaseOutcome.NotHeld, (await _agent.RenewAsync(mayCreate: true)).Outcome);
         Assert.Equal(WriteOutcome.Refused, await _agent.ReleaseAsync());
@@ -127,21 +145,46 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     public async Task Who_detaches_the_leader_key_from_its_lease_is_corrected_by_the_next_renewal()
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", Leader, "a");
-        await Eventually.HoldsAsync("the leader to be told", TestAgent.Soon, () => _agent.WasToldOf(DcsChange.Leader), TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the leader to be told",
+            TestAgent.Soon,
+            () => _agent.WasToldOf(DcsChange.Leader),
+            TestAgent.Stop
+        );
         var renewed = await _agent.RenewAsync();
         Assert.Equal(LeaseOutcome.Held, renewed.Outcome);
-        await Eventually.HoldsAsync("the key to hang on the lease", TestAgent.Soon, () => _witness.View.Leader?.LeaseId == renewed.LeaseId, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the key to hang on the lease",
+            TestAgent.Soon,
+            () => _witness.View.Leader?.LeaseId == renewed.LeaseId,
+            TestAgent.Stop
+        );
     }
 
     [Fact]
     public async Task Who_revokes_the_lease_is_noticed_and_the_member_comes_back_under_a_new_one()
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", _agent.View.Leader!.LeaseId.ToString("x"));
-        await Eventually.HoldsAsync("the leader to be told", TestAgent.Soon, () => _agent.WasToldOf(DcsChange.Leader), TestAgent.Stop);
-        await Eventually.HoldsAsync("the missing member key to be told", TestAgent.Soon, () => _agent.WasToldOf(DcsChange.Members), TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the leader to be told",
+            TestAgent.Soon,
+            () => _agent.WasToldOf(DcsChange.Leader),
+            TestAgent.Stop
+        );
+        await Eventually.HoldsAsync(
+            "the missing member key to be told",
+            TestAgent.Soon,
+            () => _agent.WasToldOf(DcsChange.Members),
+            TestAgent.Stop
+        );
         Assert.Equal(LeaseOutcome.NotHeld, (await _agent.RenewAsync()).Outcome);
         Assert.Equal(WriteOutcome.Written, await _agent.WriteMemberAsync("""{"state":"running"}"""));
-        await Eventually.HoldsAsync("the member to be back", TestAgent.Soon, () => _witness.View.Members.Length == 1, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the member to be back",
+            TestAgent.Soon,
+            () => _witness.View.Members.Length == 1,
+            TestAgent.Stop
+        );
     }
 
     [Fact]
@@ -150,7 +193,12 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         await _witness.WriteMemberAsync("""{"state":"running","role":"replica"}""");
         var lease = _witness.View.Find(new("b"))!.LeaseId;
         await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", lease.ToString("x"));
-        await Eventually.HoldsAsync("the member key to go", TestAgent.Soon, () => _witness.View.Find(new("b")) is null, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the member key to go",
+            TestAgent.Soon,
+            () => _witness.View.Find(new("b")) is null,
+            TestAgent.Stop
+        );
         Assert.Equal(WriteOutcome.Refused, await _witness.WriteMemberAsync("""{"state":"running","role":"replica"}"""));
         Assert.Equal(WriteOutcome.Written, await _witness.WriteMemberAsync("""{"state":"running","role":"replica"}"""));
         Assert.NotEqual(lease, _witness.View.Find(new("b"))!.LeaseId);
@@ -166,7 +214,12 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
 
         await EtcdCtl.RunAsync(_etcd.Hosts, "compaction", "--physical", "150");
         await _witness.WriteAsync(DcsRecord.Status, """{"optime":1000}""");
-        await Eventually.HoldsAsync("the write after the compaction", TestAgent.Soon, () => _agent.View.Status.Optime == new Lsn(1000), TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the write after the compaction",
+            TestAgent.Soon,
+            () => _agent.View.Status.Optime == new Lsn(1000),
+            TestAgent.Stop
+        );
     }
 
     [Fact]
@@ -186,16 +239,26 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     {
         var status = await EtcdCtl.RunAsync(_etcd.Hosts, "endpoint", "status", "--write-out", "json");
         var version = (string)JsonNode.Parse(status)![0]!["Status"]!["version"]!;
-        Assert.SkipWhen(EtcdVersions.Warning(version) is null, $"etcd {version} ends no lease early: there is nothing to tell.");
+        Assert.SkipWhen(
+            EtcdVersions.Warning(version) is null,
+            $"etcd {version} ends no lease early: there is nothing to tell."
+        );
         await Eventually.HoldsAsync(
-            "the notice", TestAgent.Soon, () => _agent.Dcs.Notices.Any(n => n.Contains("etcd-io/etcd#15247", StringComparison.Ordinal)), TestAgent.Stop);
+            "the notice",
+            TestAgent.Soon,
+            () => _agent.Dcs.Notices.Any(n => n.Contains("etcd-io/etcd#15247", StringComparison.Ordinal)),
+            TestAgent.Stop
+        );
     }
 
     [Fact]
     public async Task Learns_of_a_ttl_that_was_raised()
     {
         await using var hasty = await TestAgent.StartReadyAsync(
-            "c", _etcd.Hosts, new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3)));
+            "c",
+            _etcd.Hosts,
+            new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3))
+        );
         await hasty.WriteMemberAsync("""{"state":"running"}""");
         await hasty.WriteMemberAsync("""{"state":"stopped"}""");
         Assert.Single(hasty.Dcs.Notices, notice => notice.Contains("raised the TTL", StringComparison.Ordinal));

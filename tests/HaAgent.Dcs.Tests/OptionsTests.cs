@@ -79,7 +79,10 @@ public sealed class The_etcd_section
             Assert.Equal("etcd3.cacert", Setting(new() { ["cacert"] = garbage }));
             Assert.Equal("etcd3.cacert", Setting(new() { ["cacert"] = certificates.ClientKey }));
             Assert.Equal("etcd3.cert", Setting(new() { ["cert"] = certificates.ClientCertificate }));
-            Assert.Equal("etcd3.key", Setting(new() { ["cert"] = certificates.ClientCertificate, ["key"] = certificates.ServerKey }));
+            Assert.Equal(
+                "etcd3.key",
+                Setting(new() { ["cert"] = certificates.ClientCertificate, ["key"] = certificates.ServerKey })
+            );
         }
         finally
         {

@@ -11,8 +11,10 @@ public sealed class RollbackEvidenceTests
     [Fact]
     public void ReadsTimelineAndFlushedLsns_FromStatus()
     {
-        var status = Parse("status", """{"optime":130,"haagent":{"timeline":2,"flushed":{"a":123,"b":"120","c":[]}}}""")
-            .Status;
+        var status = Parse(
+            "status",
+            """{"optime":130,"haagent":{"timeline":2,"flushed":{"a":123,"b":"120","c":[]}}}"""
+        ).Status;
         Assert.Equal(new Timeline(2), status.Timeline);
         Assert.Equal(new Dictionary<string, Lsn> { ["a"] = new(123), ["b"] = new(120) }, status.Flushed);
     }

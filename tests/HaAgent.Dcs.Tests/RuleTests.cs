@@ -17,7 +17,12 @@ public sealed class A_budget
     [InlineData(3, 5, 3, 1)]
     [InlineData(2, 1, 2, 1)]
     [InlineData(0.5, 3, 1, 0.5)]
-    public void Is_divided_among_endpoints_in_tries_of_a_second_or_more(double seconds, int endpoints, int attempts, double each)
+    public void Is_divided_among_endpoints_in_tries_of_a_second_or_more(
+        double seconds,
+        int endpoints,
+        int attempts,
+        double each
+    )
     {
         var plan = AttemptPlan.For(TimeSpan.FromSeconds(seconds), endpoints);
         Assert.Equal(attempts, plan.Attempts);
@@ -34,13 +39,23 @@ public sealed class A_picture
     [InlineData(5, 1, 1, 2, 3.5)]
     [InlineData(5, 1, 2, 2, 4)]
     public void Is_shown_for_as_long_as_one_failed_check_and_the_next_may_take(
-        int ttl, int loopWait, int retryTimeout, double checkEvery, double freshFor)
+        int ttl,
+        int loopWait,
+        int retryTimeout,
+        double checkEvery,
+        double freshFor
+    )
     {
-        var timing = new EtcdTiming(TimeSpan.FromSeconds(ttl), TimeSpan.FromSeconds(loopWait), TimeSpan.FromSeconds(retryTimeout));
+        var timing = new EtcdTiming(
+            TimeSpan.FromSeconds(ttl),
+            TimeSpan.FromSeconds(loopWait),
+            TimeSpan.FromSeconds(retryTimeout)
+        );
         Assert.Equal((checkEvery, freshFor), (timing.CheckEvery.TotalSeconds, timing.FreshFor.TotalSeconds));
 
         // With three endpoints: a check that was just due, its whole try in vain, the pause after it, and a round trip.
-        var oneFailure = timing.CheckEvery + AttemptPlan.For(timing.RetryTimeout, 3).Each + TimeSpan.FromMilliseconds(200);
+        var oneFailure =
+            timing.CheckEvery + AttemptPlan.For(timing.RetryTimeout, 3).Each + TimeSpan.FromMilliseconds(200);
         Assert.True(oneFailure < timing.FreshFor && timing.FreshFor <= timing.Ttl, $"{oneFailure}");
     }
 }
@@ -55,7 +70,10 @@ public sealed class A_status
             foreach (var origin in Enum.GetValues<GrpcOrigin>())
             {
                 var meaning = EtcdErrors.Meaning(new(code, "etcdserver: requested lease not found", origin));
-                Assert.Equal(code == StatusCode.NotFound && origin == GrpcOrigin.Server, meaning == EtcdMeaning.LeaseNotFound);
+                Assert.Equal(
+                    code == StatusCode.NotFound && origin == GrpcOrigin.Server,
+                    meaning == EtcdMeaning.LeaseNotFound
+                );
                 Assert.Equal(code == StatusCode.OK, meaning == EtcdMeaning.Ok);
             }
         }
@@ -156,5 +174,6 @@ public sealed class The_cache
         Assert.Equal(DcsChange.Status, _told);
     }
 
-    private static StoredKey Key(string name, string value, long revision) => new(name, value, revision, revision, Lease: 1);
+    private static StoredKey Key(string name, string value, long revision) =>
+        new(name, value, revision, revision, Lease: 1);
 }

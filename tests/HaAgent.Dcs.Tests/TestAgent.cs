@@ -43,7 +43,12 @@ internal sealed class TestAgent : IAsyncDisposable
 
     /// <param name="wrap">Puts something between the agent and the real channel.</param>
     public static TestAgent StartThrough(
-        string name, string hosts, EtcdTiming? timing, Func<Uri, IGrpcChannel, IGrpcChannel>? wrap, JsonObject? section)
+        string name,
+        string hosts,
+        EtcdTiming? timing,
+        Func<Uri, IGrpcChannel, IGrpcChannel>? wrap,
+        JsonObject? section
+    )
     {
         timing ??= EtcdTiming.Default;
         section ??= new JsonObject();
@@ -51,15 +56,36 @@ internal sealed class TestAgent : IAsyncDisposable
         var options = EtcdOptions.Read(section, "batman", "service", name);
         Func<Uri, IGrpcChannel>? connect = wrap is null
             ? null
-            : address => wrap(
-                address,
-                new GrpcNetChannel(address, Http2Handlers.Create(TimeSpan.FromSeconds(1), options.Tls), TimeProvider.System));
-        var connection = new EtcdConnection(options, timing, TimeProvider.System, new Random(7), NullLogger.Instance, connect);
-        return new(EtcdDcs.Start(options, connection, TimeProvider.System, NullLogger.Instance), connection, timing.RetryTimeout);
+            : address =>
+                wrap(
+                    address,
+                    new GrpcNetChannel(
+                        address,
+                        Http2Handlers.Create(TimeSpan.FromSeconds(1), options.Tls),
+                        TimeProvider.System
+                    )
+                );
+        var connection = new EtcdConnection(
+            options,
+            timing,
+            TimeProvider.System,
+            new Random(7),
+            NullLogger.Instance,
+            connect
+        );
+        return new(
+            EtcdDcs.Start(options, connection, TimeProvider.System, NullLogger.Instance),
+            connection,
+            timing.RetryTimeout
+        );
     }
 
     public static async Task<TestAgent> StartReadyAsync(
-        string name, string hosts, EtcdTiming? timing = null, JsonObject? section = null)
+        string name,
+        string hosts,
+        EtcdTiming? timing = null,
+        JsonObject? section = null
+    )
     {
         var agent = Start(name, hosts, timing, section);
         Assert.IsType<DcsReading.Answered>(await agent.Dcs.ReadAsync(agent.NotAfter, Stop));

@@ -13,8 +13,11 @@ namespace HaAgent.Dcs.Tests;
 /// <summary>What a cluster of three etcd members may do to an agent.</summary>
 public sealed class Three_members : IAsyncLifetime
 {
-    private static readonly EtcdTiming Timing =
-        new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(4));
+    private static readonly EtcdTiming Timing = new(
+        TimeSpan.FromSeconds(10),
+        TimeSpan.FromSeconds(2),
+        TimeSpan.FromSeconds(4)
+    );
 
     private EtcdServers _etcd = null!;
 
@@ -28,7 +31,12 @@ public sealed class Three_members : IAsyncLifetime
     public async Task Are_all_found_when_one_is_named()
     {
         await using var agent = await TestAgent.StartReadyAsync("a", _etcd.Members[1].Endpoint, Timing);
-        await Eventually.HoldsAsync("three members to be known", TestAgent.Soon, () => agent.Connection.Endpoints.Count == 3, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "three members to be known",
+            TestAgent.Soon,
+            () => agent.Connection.Endpoints.Count == 3,
+            TestAgent.Stop
+        );
     }
 
     [Theory]
@@ -58,7 +66,9 @@ public sealed class Three_members : IAsyncLifetime
         var renewed = await Eventually.YieldsAsync(
             "a renewal by another member",
             TestAgent.Soon,
-            async () => await agent.RenewAsync() is { Outcome: LeaseOutcome.Held } answer ? answer : null, TestAgent.Stop);
+            async () => await agent.RenewAsync() is { Outcome: LeaseOutcome.Held } answer ? answer : null,
+            TestAgent.Stop
+        );
         Assert.Equal(held.LeaseId, renewed.LeaseId);
         Assert.InRange(renewed.SentAt - held.SentAt, TimeSpan.Zero, held.GuaranteedFor);
     }
@@ -69,8 +79,18 @@ public sealed class Three_members : IAsyncLifetime
         await using var agent = await TestAgent.StartReadyAsync("a", First(0), Timing);
         await using var other = await TestAgent.StartReadyAsync("b", First(1), Timing);
         _etcd.Members[0].Freeze();
-        await Eventually.HoldsAsync("b to lead", TestAgent.Soon, async () => (await other.AcquireAsync()).Outcome == LeaseOutcome.Held, TestAgent.Stop);
-        var took = await Eventually.HoldsAsync("a to see that b leads", TestAgent.Soon, () => agent.Dcs.Latest is DcsReading.Answered { Cluster.IsUnlocked: false }, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "b to lead",
+            TestAgent.Soon,
+            async () => (await other.AcquireAsync()).Outcome == LeaseOutcome.Held,
+            TestAgent.Stop
+        );
+        var took = await Eventually.HoldsAsync(
+            "a to see that b leads",
+            TestAgent.Soon,
+            () => agent.Dcs.Latest is DcsReading.Answered { Cluster.IsUnlocked: false },
+            TestAgent.Stop
+        );
         Output?.WriteLine($"watched member frozen: new leader seen after {took.TotalSeconds:F2} s");
     }
 
@@ -80,12 +100,27 @@ public sealed class Three_members : IAsyncLifetime
         await using var agent = await TestAgent.StartReadyAsync("a", First(2), Timing);
         await agent.AcquireAsync();
         await _etcd.Members[2].KillAsync();
-        await Eventually.HoldsAsync("a renewal without the third", TestAgent.Soon, async () => (await agent.RenewAsync()).Outcome == LeaseOutcome.Held, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "a renewal without the third",
+            TestAgent.Soon,
+            async () => (await agent.RenewAsync()).Outcome == LeaseOutcome.Held,
+            TestAgent.Stop
+        );
         _etcd.Members[2].Start();
         await _etcd.WaitUntilHealthyAsync();
         await _etcd.Members[0].KillAsync();
-        await Eventually.HoldsAsync("a renewal without the first", TestAgent.Soon, async () => (await agent.RenewAsync()).Outcome == LeaseOutcome.Held, TestAgent.Stop);
-        await Eventually.HoldsAsync("the picture", TestAgent.Soon, () => agent.Dcs.Latest is DcsReading.Answered, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "a renewal without the first",
+            TestAgent.Soon,
+            async () => (await agent.RenewAsync()).Outcome == LeaseOutcome.Held,
+            TestAgent.Stop
+        );
+        await Eventually.HoldsAsync(
+            "the picture",
+            TestAgent.Soon,
+            () => agent.Dcs.Latest is DcsReading.Answered,
+            TestAgent.Stop
+        );
         Assert.Equal(new NodeName("a"), agent.View.LeaderName);
     }
 
@@ -101,11 +136,21 @@ public sealed class Three_members : IAsyncLifetime
         Output?.WriteLine($"no majority: {renewed.Outcome} after {watch.Elapsed.TotalSeconds:F2} s ({renewed.Detail})");
         Assert.Equal(LeaseOutcome.Unknown, renewed.Outcome);
         Assert.True(watch.Elapsed < Timing.RetryTimeout + TimeSpan.FromSeconds(1));
-        await Eventually.HoldsAsync("the picture to be withdrawn", TestAgent.Soon, () => agent.Dcs.Latest is DcsReading.Silent, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the picture to be withdrawn",
+            TestAgent.Soon,
+            () => agent.Dcs.Latest is DcsReading.Silent,
+            TestAgent.Stop
+        );
         Assert.Equal(WriteOutcome.Unknown, await agent.WriteAsync(DcsRecord.Status, """{"optime":1}"""));
         _etcd.Members[1].Thaw();
         _etcd.Members[2].Thaw();
-        var back = await Eventually.HoldsAsync("the picture to be back", TestAgent.Soon, () => agent.Dcs.Latest is DcsReading.Answered, TestAgent.Stop);
+        var back = await Eventually.HoldsAsync(
+            "the picture to be back",
+            TestAgent.Soon,
+            () => agent.Dcs.Latest is DcsReading.Answered,
+            TestAgent.Stop
+        );
         Output?.WriteLine($"majority back: picture after {back.TotalSeconds:F2} s");
     }
 
@@ -121,10 +166,22 @@ public sealed class Three_members : IAsyncLifetime
             await agent.WriteMemberAsync("""{"state":"running"}""");
         }
 
-        await Eventually.HoldsAsync("a to lead", TestAgent.Soon, () => witness.View.LeaderName == new NodeName("a"), TestAgent.Stop);
-        await Eventually.HoldsAsync("the lease to end", TestAgent.Soon, () => witness.View.IsUnlocked && witness.View.Members.IsEmpty, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "a to lead",
+            TestAgent.Soon,
+            () => witness.View.LeaderName == new NodeName("a"),
+            TestAgent.Stop
+        );
+        await Eventually.HoldsAsync(
+            "the lease to end",
+            TestAgent.Soon,
+            () => witness.View.IsUnlocked && witness.View.Members.IsEmpty,
+            TestAgent.Stop
+        );
         var after = Instant.Now(TimeProvider.System) - held.SentAt;
-        Output?.WriteLine($"lease of {held.GuaranteedFor.TotalSeconds:F0} s: its end seen {after.TotalSeconds:F2} s after the keepalive was sent");
+        Output?.WriteLine(
+            $"lease of {held.GuaranteedFor.TotalSeconds:F0} s: its end seen {after.TotalSeconds:F2} s after the keepalive was sent"
+        );
         Assert.True(after >= held.GuaranteedFor, $"ended after {after}");
     }
 

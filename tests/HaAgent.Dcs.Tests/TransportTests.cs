@@ -10,8 +10,11 @@ namespace HaAgent.Dcs.Tests;
 /// <summary>TLS, names, addresses and users, against a real etcd.</summary>
 public sealed class The_connection_to_etcd : IDisposable
 {
-    private static readonly EtcdTiming Impatient =
-        new(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(3));
+    private static readonly EtcdTiming Impatient = new(
+        TimeSpan.FromSeconds(30),
+        TimeSpan.FromSeconds(10),
+        TimeSpan.FromSeconds(3)
+    );
 
     private readonly TempFolder _folder = TempFolder.Create("tls");
 
@@ -60,7 +63,9 @@ public sealed class The_connection_to_etcd : IDisposable
     public async Task Works_over_IPv6()
     {
         Assert.SkipUnless(
-            Socket.OSSupportsIPv6 && File.Exists("/proc/net/if_inet6"), "This machine has no IPv6: an address in brackets is only parsed here.");
+            Socket.OSSupportsIPv6 && File.Exists("/proc/net/if_inet6"),
+            "This machine has no IPv6: an address in brackets is only parsed here."
+        );
         await using var etcd = await EtcdServers.StartAsync(new() { Address = "::1" });
         Assert.StartsWith("[::1]:", etcd.Hosts, StringComparison.Ordinal);
         await using var agent = await TestAgent.StartReadyAsync("a", etcd.Hosts);
@@ -87,7 +92,12 @@ public sealed class The_connection_to_etcd : IDisposable
         etcd.Members[0].Start();
         await etcd.WaitUntilHealthyAsync();
         Assert.Equal(LeaseOutcome.Held, (await agent.RenewAsync()).Outcome);
-        await Eventually.HoldsAsync("the picture", TestAgent.Soon, () => agent.Dcs.Latest is DcsReading.Answered { Cluster.Config: not null }, TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the picture",
+            TestAgent.Soon,
+            () => agent.Dcs.Latest is DcsReading.Answered { Cluster.Config: not null },
+            TestAgent.Stop
+        );
     }
 
     [Fact]
@@ -99,7 +109,12 @@ public sealed class The_connection_to_etcd : IDisposable
         await EtcdCtl.RunAsync(etcd.Hosts, "auth", "enable");
         await using var agent = TestAgent.Start("a", etcd.Hosts, Impatient, User("hush-hush"));
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
-        await Eventually.HoldsAsync("the notice", TestAgent.Soon, () => agent.Dcs.Notices.Any(notice => notice.Contains("'root'", StringComparison.Ordinal)), TestAgent.Stop);
+        await Eventually.HoldsAsync(
+            "the notice",
+            TestAgent.Soon,
+            () => agent.Dcs.Notices.Any(notice => notice.Contains("'root'", StringComparison.Ordinal)),
+            TestAgent.Stop
+        );
         Assert.DoesNotContain(agent.Dcs.Notices, notice => notice.Contains("hush-hush", StringComparison.Ordinal));
         Assert.DoesNotContain("hush-hush", agent.Dcs.LastFailure, StringComparison.Ordinal);
     }
@@ -114,7 +129,10 @@ public sealed class The_connection_to_etcd : IDisposable
         await agent.DisposeAsync();
         agent.ForgetChanges();
         await EtcdCtl.RunAsync(etcd.Hosts, "put", "/service/batman/leader", "other");
-        var stopped = await agent.Dcs.ReadFreshAsync(agent.NotAfter - agent.Patience + TimeSpan.FromSeconds(1), TestAgent.Stop);
+        var stopped = await agent.Dcs.ReadFreshAsync(
+            agent.NotAfter - agent.Patience + TimeSpan.FromSeconds(1),
+            TestAgent.Stop
+        );
         Assert.IsType<DcsReading.Silent>(stopped);
         Assert.False(agent.WasToldOf(DcsChange.Leader));
     }

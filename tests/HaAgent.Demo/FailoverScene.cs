@@ -25,7 +25,9 @@ internal sealed class FailoverScene(TestCluster cluster)
             await writer.NextAcknowledgementAsync(Patience).WaitAsync(stop);
         }
 
-        Console.WriteLine($"A client writes through HAProxy. Killing {old.Name}: its agent and its whole PostgreSQL, with SIGKILL.\n");
+        Console.WriteLine(
+            $"A client writes through HAProxy. Killing {old.Name}: its agent and its whole PostgreSQL, with SIGKILL.\n"
+        );
         var leader = await LoseAsync(old, writer, stop);
         old.Start();
         Note($"the agent of {old.Name} is started again");
@@ -45,14 +47,18 @@ internal sealed class FailoverScene(TestCluster cluster)
         _zero = Clock.GetTimestamp();
         await old.LoseHostAsync();
         Note($"{old.Name} is gone without a word");
-        var released = WhenAsync("the leader key has expired", async () => await cluster.ReadStoreAsync("leader") is not { } key || key.Value != old.Name);
-        var taken = WhenAsync("another node holds the leader key", async () => await cluster.ReadStoreAsync("leader") is { } key && key.Value != old.Name);
+        var released = WhenAsync("the leader key has expired", async () =>
+            await cluster.ReadStoreAsync("leader") is not { } key || key.Value != old.Name
+        );
+        var taken = WhenAsync("another node holds the leader key", async () =>
+            await cluster.ReadStoreAsync("leader") is { } key && key.Value != old.Name
+        );
         var leader = await cluster.WaitForLeaderAsync(Patience, otherThan: old, stop);
         Note($"{leader.Name} accepts writes");
         await Task.WhenAll(released, taken);
-        await WhenAsync(
-            $"HAProxy sends writers to {leader.Name}",
-            async () => (await cluster.HaProxy!.UpServersAsync(write: true)).SequenceEqual([leader.Name]));
+        await WhenAsync($"HAProxy sends writers to {leader.Name}", async () =>
+            (await cluster.HaProxy!.UpServersAsync(write: true)).SequenceEqual([leader.Name])
+        );
         await writer.NextAcknowledgementAsync(Patience).WaitAsync(stop);
         return leader;
     }
@@ -78,11 +84,17 @@ internal sealed class FailoverScene(TestCluster cluster)
         _timeline.Add((Clock.GetElapsedTime(_zero, gap.Start) + gap.Length, "the client's next row is acknowledged"));
         foreach (var (at, what) in _timeline.OrderBy(e => e.At))
         {
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {at.TotalSeconds,7:+0.00;-0.00} s  {what}"));
+            Console.WriteLine(
+                string.Create(CultureInfo.InvariantCulture, $"  {at.TotalSeconds, 7:+0.00;-0.00} s  {what}")
+            );
         }
 
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"\nWrites were interrupted for {gap.Length.TotalSeconds:0.00} s (ttl {Showcase.Options.TtlSeconds} s).\n"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"\nWrites were interrupted for {gap.Length.TotalSeconds:0.00} s (ttl {Showcase.Options.TtlSeconds} s).\n"
+            )
+        );
     }
 
     /// <summary>Every acknowledged row must be on every node.</summary>

@@ -14,7 +14,9 @@ return await Interactive.RunAsync(async stop =>
     Console.WriteLine("Starting etcd, three agents with PostgreSQL, and HAProxy ...");
     var began = TimeProvider.System.GetTimestamp();
     await using var cluster = await TestCluster.StartAsync(Showcase.Options, stop);
-    Console.WriteLine($"Three empty directories became a cluster in {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.\n");
+    Console.WriteLine(
+        $"Three empty directories became a cluster in {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.\n"
+    );
     await Showcase.DescribeAsync(cluster);
     if (args is ["--failover"])
     {

@@ -37,9 +37,17 @@ public class A_bad_configuration : ClusterTest
     [InlineData("postgresql.listen", """{ "postgresql": { "listen": "127.0.0.1:notaport" } }""")]
     [InlineData("restapi.listen", """{ "restapi": { "listen": "no-such-host.invalid:8008" } }""")]
     [InlineData("etcd3.hosts", """{ "etcd3": { "hosts": ["no-such-host.invalid:2379"] } }""", "no-such-host.invalid")]
-    [InlineData("etcd3.host", """{ "etcd3": { "hosts": null, "host": "no-such-host.invalid" } }""", "no-such-host.invalid")]
+    [InlineData(
+        "etcd3.host",
+        """{ "etcd3": { "hosts": null, "host": "no-such-host.invalid" } }""",
+        "no-such-host.invalid"
+    )]
     [InlineData("bootstrap.dcs.ttl", """{ "bootstrap": { "dcs": { "ttl": "soon" } } }""", "'soon'")]
-    public async Task That_lacks_a_setting_or_has_a_senseless_one_names_it(string setting, string change, string value = "")
+    public async Task That_lacks_a_setting_or_has_a_senseless_one_names_it(
+        string setting,
+        string change,
+        string value = ""
+    )
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1, MoreLocal = JsonNode.Parse(change)!.AsObject() });
         await AssertRefusedAsync(await RunAsync(Node.ConfigurationFile), setting, value);
@@ -56,7 +64,10 @@ public class A_bad_configuration : ClusterTest
         occupant.Start();
         await AssertRefusedAsync(
             await RunAsync(Node.ConfigurationFile),
-            setting, $"127.0.0.1:{port}", "is already in use by another process. Stop that one, or choose another port.");
+            setting,
+            $"127.0.0.1:{port}",
+            "is already in use by another process. Stop that one, or choose another port."
+        );
     }
 
     [Fact]
@@ -96,21 +107,24 @@ public class A_bad_configuration : ClusterTest
     [Fact]
     public async Task Whose_times_break_the_rule_between_them_is_adjusted_and_told_with_all_values()
     {
-        await PrepareAsync(new ClusterOptions
-        {
-            Nodes = 1,
-            Witness = false,
-            TtlSeconds = 20,
-            LoopWaitSeconds = 10,
-            RetryTimeoutSeconds = 10,
-        });
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                Witness = false,
+                TtlSeconds = 20,
+                LoopWaitSeconds = 10,
+                RetryTimeoutSeconds = 10,
+            }
+        );
         Node.Start();
         await Cluster.WaitForLeaderAsync(Patience);
         Assert.Contains(
             "WARNING: Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl=20, loop_wait=10 and retry_timeout=10. "
                 + "Using loop_wait=1 and retry_timeout=9.",
             Node.LastLog(1000),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         // In this agent's memory alone: what the operator has written stays as it was written.
         var stored = JsonNode.Parse((await Cluster.ReadStoreAsync("config"))!.Value)!;
@@ -120,11 +134,15 @@ public class A_bad_configuration : ClusterTest
 
     private AgentProcess Node => Cluster.Nodes[0];
 
-    private async Task InitializeByHandAsync() => (await Command.RunAsync(
-        Path.Combine(Node.Configuration.BinFolder, "initdb"),
-        ["--pgdata", Node.DataDirectory, "--no-sync"],
-        Patience,
-        unprivileged: true)).OrThrow();
+    private async Task InitializeByHandAsync() =>
+        (
+            await Command.RunAsync(
+                Path.Combine(Node.Configuration.BinFolder, "initdb"),
+                ["--pgdata", Node.DataDirectory, "--no-sync"],
+                Patience,
+                unprivileged: true
+            )
+        ).OrThrow();
 
     private async Task<(CommandResult Result, string Before)> RunAsync(string configuration)
     {
@@ -134,7 +152,8 @@ public class A_bad_configuration : ClusterTest
             [configuration],
             Soon,
             environment: new Dictionary<string, string?> { ["RUNTIME_DIRECTORY"] = Node.Configuration.RunFolder },
-            unprivileged: true);
+            unprivileged: true
+        );
         return (result, before);
     }
 
@@ -155,7 +174,9 @@ public class A_bad_configuration : ClusterTest
             .EnumerateFileSystemEntries(Node.Folder, "*", SearchOption.AllDirectories)
             .Order(StringComparer.Ordinal)
             .Select(path => new FileInfo(path))
-            .Select(file => $"{file.FullName} {(file.Exists ? file.Length : 0)} {file.LastWriteTimeUtc:O} {file.UnixFileMode}");
+            .Select(file =>
+                $"{file.FullName} {(file.Exists ? file.Length : 0)} {file.LastWriteTimeUtc:O} {file.UnixFileMode}"
+            );
         return string.Join('\n', files.Prepend($"store: revision {await Cluster.Store.RevisionAsync()}"));
     }
 }

@@ -13,7 +13,14 @@ public class A_crash_of_PostgreSQL : ClusterTest
     public async Task On_the_primary_is_seen_at_once_and_costs_no_acknowledged_row()
     {
         // The longest cycle there is: whoever waits for the next tick would be caught.
-        var leader = await StartAsync(new ClusterOptions { TtlSeconds = 30, LoopWaitSeconds = 10, RetryTimeoutSeconds = 10 });
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                TtlSeconds = 30,
+                LoopWaitSeconds = 10,
+                RetryTimeoutSeconds = 10,
+            }
+        );
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
         var old = leader.PostmasterPid();
@@ -23,14 +30,24 @@ public class A_crash_of_PostgreSQL : ClusterTest
         await Eventually.HoldsAsync(
             "the agent has started another postmaster, or yielded to another node",
             Patience,
-            async () => leader.PostmasterPid() is { } pid && pid != old || (await Cluster.ReadStoreAsync("leader"))?.Value != leader.Name);
+            async () =>
+                leader.PostmasterPid() is { } pid && pid != old
+                || (await Cluster.ReadStoreAsync("leader"))?.Value != leader.Name
+        );
         var acted = Clock.GetElapsedTime(killed);
         Measured.Note("PostgreSQL killed until the agent has acted", acted, "seen in under 0.2 s");
-        Assert.True(acted < TimeSpan.FromSeconds(5), $"the agent acted {acted} after the crash: like one that waits for its next cycle");
+        Assert.True(
+            acted < TimeSpan.FromSeconds(5),
+            $"the agent acted {acted} after the crash: like one that waits for its next cycle"
+        );
 
         await Cluster.WaitForLeaderAsync(Patience);
         await writer.NextAcknowledgementAsync(Soon);
-        Measured.Note("PostgreSQL killed until the next row", writer.LongestInterruption().Length, "1 s and redo is the goal");
+        Measured.Note(
+            "PostgreSQL killed until the next row",
+            writer.LongestInterruption().Length,
+            "1 s and redo is the goal"
+        );
         await Cluster.WaitForReplicasAsync(2, Patience);
         Assert.Single(await Cluster.WritableAsync());
         await AssertNothingLostAsync(writer, Cluster.Nodes);

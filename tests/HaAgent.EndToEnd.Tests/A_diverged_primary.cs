@@ -10,20 +10,27 @@ public class A_diverged_primary : ClusterTest
 {
     [Fact]
     [Quick]
-    public async Task Is_rewound_and_follows_and_its_private_rows_are_gone() => await IsRewoundAsync(new ClusterOptions { LoopWaitSeconds = 1 });
+    public async Task Is_rewound_and_follows_and_its_private_rows_are_gone() =>
+        await IsRewoundAsync(new ClusterOptions { LoopWaitSeconds = 1 });
 
     /// <summary>As many configurations have it: pg_rewind could not copy from a leader with its socket there.</summary>
     [Fact]
     public async Task Is_rewound_with_sockets_in_the_data_directory_and_copied_anew_when_asked()
     {
-        var old = await IsRewoundAsync(new ClusterOptions
-        {
-            LoopWaitSeconds = 1,
-            MoreLocal = new JsonObject
+        var old = await IsRewoundAsync(
+            new ClusterOptions
             {
-                ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["unix_socket_directories"] = "." }, ["use_unix_socket"] = true },
-            },
-        });
+                LoopWaitSeconds = 1,
+                MoreLocal = new JsonObject
+                {
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["parameters"] = new JsonObject { ["unix_socket_directories"] = "." },
+                        ["use_unix_socket"] = true,
+                    },
+                },
+            }
+        );
 
         var mark = Path.Combine(old.DataDirectory, "left behind");
         await File.WriteAllTextAsync(mark, "", TestContext.Current.CancellationToken);
@@ -59,14 +66,20 @@ public class A_diverged_primary : ClusterTest
     private static async Task WriteInSingleUserModeAsync(AgentProcess node, string sql)
     {
         // A killed postmaster that nobody has collected yet still has its number, and its lock file counts.
-        var killed = int.Parse(File.ReadLines(Path.Combine(node.DataDirectory, "postmaster.pid")).First(), CultureInfo.InvariantCulture);
-        await Eventually.HoldsAsync("the killed postmaster is collected", Patience, () => LinuxProcesses.Read(killed) is null);
+        var killed = int.Parse(
+            File.ReadLines(Path.Combine(node.DataDirectory, "postmaster.pid")).First(),
+            CultureInfo.InvariantCulture
+        );
+        await Eventually.HoldsAsync("the killed postmaster is collected", Patience, () =>
+            LinuxProcesses.Read(killed) is null
+        );
         var result = await Command.RunAsync(
             Path.Combine(node.Configuration.BinFolder, "postgres"),
             ["--single", "-D", node.DataDirectory, "-c", "synchronous_standby_names=", "postgres"],
             Patience,
             input: sql + "\n",
-            unprivileged: true);
+            unprivileged: true
+        );
         Assert.True(result.ExitCode == 0, result.Err);
     }
 }

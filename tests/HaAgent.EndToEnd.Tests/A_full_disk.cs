@@ -50,27 +50,38 @@ public class A_full_disk : ClusterTest
     [Fact]
     public async Task Is_announced_in_time_with_the_name_of_the_slot_that_fills_it()
     {
-        var leader = await StartAsync(new ClusterOptions
-        {
-            Nodes = 1,
-            LoopWaitSeconds = 1,
-            VolumeMebibytes = 400,
-            MoreDcs = new() { ["slots"] = new JsonObject { ["forgotten"] = new JsonObject { ["type"] = "physical" } } },
-        });
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                LoopWaitSeconds = 1,
+                VolumeMebibytes = 400,
+                MoreDcs = new()
+                {
+                    ["slots"] = new JsonObject { ["forgotten"] = new JsonObject { ["type"] = "physical" } },
+                },
+            }
+        );
         await Eventually.HoldsAsync("the slot is there", Soon, async () =>
-            await leader.QueryAsync("SELECT count(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'forgotten'") == "1");
+            await leader.QueryAsync("SELECT count(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'forgotten'")
+            == "1"
+        );
 
         for (var file = 0; file < 14; file++) // of 16 MiB each: more than half of the room
         {
             await EndWalFileAsync(leader);
         }
 
-        await Eventually.HoldsAsync("the log names the slot", Soon, () => leader.LastLog(100).Contains("The replication slot forgotten keeps", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the log names the slot", Soon, () =>
+            leader.LastLog(100).Contains("The replication slot forgotten keeps", StringComparison.Ordinal)
+        );
         await ListSaysAsync(leader, "the replication slot forgotten keeps more WAL");
         await AssertWritableAsync(leader.Name);
 
         await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");
-        await Eventually.HoldsAsync("the trouble is over", Soon, async () => await MetricAsync(leader, "haagent_in_trouble") == "0");
+        await Eventually.HoldsAsync("the trouble is over", Soon, async () =>
+            await MetricAsync(leader, "haagent_in_trouble") == "0"
+        );
     }
 
     /// <summary>The next file needs room, when there is none left of before to be used again.</summary>

@@ -27,10 +27,17 @@ public class A_large_replica : ClusterTest
         await Cluster.WaitForLeaderAsync(leader, Patience);
         await ShellAsync($"{PgBackRest(leader, repository)} stanza-create");
         await leader.QueryAsync($"CREATE TABLE {WriterClient.Table} (id bigint PRIMARY KEY)");
-        await SqlAsync(leader, $"CREATE TABLE large AS SELECT repeat(md5(n::text), 62) FROM generate_series(1, {Rows}) n");
+        await SqlAsync(
+            leader,
+            $"CREATE TABLE large AS SELECT repeat(md5(n::text), 62) FROM generate_series(1, {Rows}) n"
+        );
         await SqlAsync(leader, "VACUUM FREEZE large"); // or autovacuum would do it during a measurement
         await ShellAsync($"{PgBackRest(leader, repository)} backup --type=full --start-fast --archive-timeout=600");
-        Measured.Note("size of the database", $"{await leader.QueryAsync("SELECT pg_database_size('postgres') / 1000000")} MB", "none");
+        Measured.Note(
+            "size of the database",
+            $"{await leader.QueryAsync("SELECT pg_database_size('postgres') / 1000000")} MB",
+            "none"
+        );
 
         await MeasureAsync("no copy", leader, () => Eventually.ReachedAsync(Clock.GetTimestamp(), Soon));
         foreach (var (method, replica) in new[] { ("base backup", copied), ("pgBackRest", restored) })
@@ -38,7 +45,9 @@ public class A_large_replica : ClusterTest
             await MeasureAsync(method, leader, () =>
             {
                 replica.Start();
-                return Eventually.HoldsAsync($"{replica.Name} streams", Long, async () => await replica.Rest.CheckAsync("/replica?replication_state=streaming") == 200);
+                return Eventually.HoldsAsync($"{replica.Name} streams", Long, async () =>
+                    await replica.Rest.CheckAsync("/replica?replication_state=streaming") == 200
+                );
             });
             Assert.Equal(Rows, await SqlAsync(replica, "SELECT count(*) FROM large"));
             await replica.StopAsync(Patience);
@@ -53,33 +62,57 @@ public class A_large_replica : ClusterTest
         var began = Clock.GetTimestamp();
         await work();
         var took = Clock.GetElapsedTime(began);
-        var commits = writer.Acknowledged.Select(row => Clock.GetElapsedTime(row.SentAt, row.At).TotalMilliseconds).Order().ToList();
-        Measured.Note(what, $"{took.TotalSeconds:0.0} s; a commit: p50 {commits[commits.Count / 2]:0.0} ms, p99 {commits[commits.Count * 99 / 100]:0.0} ms; "
-            + $"longest pause {writer.LongestInterruption().Length.TotalSeconds:0.00} s", "none");
+        var commits = writer
+            .Acknowledged.Select(row => Clock.GetElapsedTime(row.SentAt, row.At).TotalMilliseconds)
+            .Order()
+            .ToList();
+        Measured.Note(
+            what,
+            $"{took.TotalSeconds:0.0} s; a commit: p50 {commits[commits.Count / 2]:0.0} ms, p99 {commits[commits.Count * 99 / 100]:0.0} ms; "
+                + $"longest pause {writer.LongestInterruption().Length.TotalSeconds:0.00} s",
+            "none"
+        );
         Assert.Equal(1, (int?)(await leader.Rest.StatusAsync())?["timeline"]);
     }
 
-    private static void Configure(AgentProcess node, TempFolder repository, string method) => node.WriteConfiguration(node.Configuration with
-    {
-        MoreLocal = new()
-        {
-            ["postgresql"] = new JsonObject
+    private static void Configure(AgentProcess node, TempFolder repository, string method) =>
+        node.WriteConfiguration(
+            node.Configuration with
             {
-                ["parameters"] = new JsonObject { ["archive_mode"] = "on", ["archive_command"] = $"{PgBackRest(node, repository)} archive-push %p" },
-                ["recovery_conf"] = new JsonObject { ["restore_command"] = $"{PgBackRest(node, repository)} archive-get %f %p" },
-                ["create_replica_methods"] = new JsonArray(method),
-                ["basebackup"] = new JsonObject { ["checkpoint"] = "fast" },
-                ["pgbackrest"] = new JsonObject { ["command"] = $"{PgBackRest(node, repository)} --delta restore", ["keep_data"] = true, ["no_params"] = true },
-            },
-        },
-    });
+                MoreLocal = new()
+                {
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["parameters"] = new JsonObject
+                        {
+                            ["archive_mode"] = "on",
+                            ["archive_command"] = $"{PgBackRest(node, repository)} archive-push %p",
+                        },
+                        ["recovery_conf"] = new JsonObject
+                        {
+                            ["restore_command"] = $"{PgBackRest(node, repository)} archive-get %f %p",
+                        },
+                        ["create_replica_methods"] = new JsonArray(method),
+                        ["basebackup"] = new JsonObject { ["checkpoint"] = "fast" },
+                        ["pgbackrest"] = new JsonObject
+                        {
+                            ["command"] = $"{PgBackRest(node, repository)} --delta restore",
+                            ["keep_data"] = true,
+                            ["no_params"] = true,
+                        },
+                    },
+                },
+            }
+        );
 
     private static string PgBackRest(AgentProcess node, TempFolder repository)
     {
         var file = repository.File(node.Name + ".conf");
         if (!File.Exists(file))
         {
-            File.WriteAllText(file, $"""
+            File.WriteAllText(
+                file,
+                $"""
                 [global]
                 repo1-path={repository.File("files")}
                 log-path={repository.Path}
@@ -91,7 +124,8 @@ public class A_large_replica : ClusterTest
                 pg1-socket-path={node.Configuration.RunFolder}
                 pg1-port={node.Configuration.PostgresPort}
                 pg1-user=postgres
-                """);
+                """
+            );
         }
 
         return $"pgbackrest --config={ShellText.Quote(file)} --stanza=large";
@@ -99,9 +133,11 @@ public class A_large_replica : ClusterTest
 
     /// <summary>For statements that take longer than a test's connection waits.</summary>
     private static Task<string> SqlAsync(AgentProcess node, string sql) =>
-        ShellAsync($"{ShellText.Quote(node.Configuration.BinFolder)}/psql -XAt "
-            + $"-h {ShellText.Quote(node.Configuration.RunFolder)} "
-            + $"-p {node.Configuration.PostgresPort} -U postgres -c \"{sql}\"");
+        ShellAsync(
+            $"{ShellText.Quote(node.Configuration.BinFolder)}/psql -XAt "
+                + $"-h {ShellText.Quote(node.Configuration.RunFolder)} "
+                + $"-p {node.Configuration.PostgresPort} -U postgres -c \"{sql}\""
+        );
 
     private static async Task<string> ShellAsync(string command)
     {

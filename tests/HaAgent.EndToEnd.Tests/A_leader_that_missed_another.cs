@@ -11,7 +11,10 @@ namespace HaAgent.EndToEnd.Tests;
 public class A_leader_that_missed_another : ClusterTest
 {
     /// <summary>More rounds, each at other moments, for the figure in docs/safety.md.</summary>
-    private static readonly int Rounds = int.Parse(Environment.GetEnvironmentVariable("HAAGENT_TEST_ROUNDS") ?? "1", CultureInfo.InvariantCulture);
+    private static readonly int Rounds = int.Parse(
+        Environment.GetEnvironmentVariable("HAAGENT_TEST_ROUNDS") ?? "1",
+        CultureInfo.InvariantCulture
+    );
 
     [Fact]
     public async Task Uses_another_timeline_so_that_the_other_one_is_rewound()
@@ -30,20 +33,30 @@ public class A_leader_that_missed_another : ClusterTest
 
             a.Start();
             await Cluster.WaitForLeaderAsync(a, Patience);
-            Assert.True(await TimelineAsync(a) > abandoned, $"round {round}: {a.Name} leads on the timeline that {b.Name} had begun");
+            Assert.True(
+                await TimelineAsync(a) > abandoned,
+                $"round {round}: {a.Name} leads on the timeline that {b.Name} had begun"
+            );
             await SomeWritesAsync(writer);
 
             b.Start();
-            await Eventually.HoldsAsync($"round {round}: {b.Name} streams, and was never called healthy with a row of its own", Patience, async () =>
-            {
-                var isCalledHealthy = await b.Rest.CheckAsync("/replica") == 200;
-                if (isCalledHealthy)
+            await Eventually.HoldsAsync(
+                $"round {round}: {b.Name} streams, and was never called healthy with a row of its own",
+                Patience,
+                async () =>
                 {
-                    Assert.Equal("0", await b.QueryAsync($"SELECT count(*) FROM {WriterClient.Table} WHERE id < 0"));
-                }
+                    var isCalledHealthy = await b.Rest.CheckAsync("/replica") == 200;
+                    if (isCalledHealthy)
+                    {
+                        Assert.Equal(
+                            "0",
+                            await b.QueryAsync($"SELECT count(*) FROM {WriterClient.Table} WHERE id < 0")
+                        );
+                    }
 
-                return isCalledHealthy && (await Cluster.StreamingAsync()).Contains(b.Name);
-            });
+                    return isCalledHealthy && (await Cluster.StreamingAsync()).Contains(b.Name);
+                }
+            );
         }
 
         await AssertOneWriterAtMostAsync();
@@ -58,6 +71,10 @@ public class A_leader_that_missed_another : ClusterTest
         }
     }
 
-    private static async Task<int> TimelineAsync(AgentProcess node) => int.Parse(
-        (await node.QueryAsync("SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"))!, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+    private static async Task<int> TimelineAsync(AgentProcess node) =>
+        int.Parse(
+            (await node.QueryAsync("SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"))!,
+            NumberStyles.AllowHexSpecifier,
+            CultureInfo.InvariantCulture
+        );
 }

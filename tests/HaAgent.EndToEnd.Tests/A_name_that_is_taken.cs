@@ -16,7 +16,11 @@ public class A_name_that_is_taken : ClusterTest
         other.Start();
 
         Assert.Equal(1, await other.Agent.WaitForExitAsync(Patience));
-        Assert.Contains($"Can't start; there is already a node named '{leader.Name}' running", other.LastLog(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"Can't start; there is already a node named '{leader.Name}' running",
+            other.LastLog(),
+            StringComparison.Ordinal
+        );
         Assert.Contains($":{leader.Configuration.RestPort}", other.LastLog(), StringComparison.Ordinal);
         await AssertOneWriterAtMostAsync();
     }
@@ -39,6 +43,7 @@ public class A_name_that_is_taken : ClusterTest
         Assert.Equal("t", await other.QueryAsync("SELECT pg_is_in_recovery()"));
         await AssertOneWriterAtMostAsync();
     }
+
     /// <summary>The agent's own API answers by the time etcd tells the address of who has this name: that is no namesake.</summary>
     [Fact]
     public async Task Is_not_that_of_an_agent_that_is_restarted_while_etcd_is_slow()
@@ -48,7 +53,9 @@ public class A_name_that_is_taken : ClusterTest
         await leader.KillAgentAsync();
         await StartWithoutStoreAsync(leader);
 
-        await Eventually.HoldsAsync("it leads again", Patience, async () => await leader.Rest.CheckAsync("/primary") == 200);
+        await Eventually.HoldsAsync("it leads again", Patience, async () =>
+            await leader.Rest.CheckAsync("/primary") == 200
+        );
         Assert.Equal(key.Value, (await Cluster.LeaderKeyAsync()).Value);
         Assert.Equal(postmaster, leader.PostmasterPid());
         await AssertOneWriterAtMostAsync();
@@ -79,7 +86,9 @@ public class A_name_that_is_taken : ClusterTest
         }
 
         node.Start();
-        await Eventually.HoldsAsync("its API answers", Soon, async () => (await node.Rest.GetAsync("/liveness")).Code == 200);
+        await Eventually.HoldsAsync("its API answers", Soon, async () =>
+            (await node.Rest.GetAsync("/liveness")).Code == 200
+        );
         foreach (var member in Cluster.Store.Members)
         {
             member.Thaw();

@@ -38,8 +38,10 @@ public class A_new_copy : ClusterTest
         Assert.Equal(0, await replica.StopAsync(Patience));
         File.Delete(Path.Combine(replica.DataDirectory, "global", "pg_control"));
         replica.Start();
-        await Eventually.HoldsAsync("it says what is wrong and leaves it alone", Patience,
-            async () => await replica.ReasonAsync() is { } reason && reason.Contains("consider doing reinitialize", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("it says what is wrong and leaves it alone", Patience, async () =>
+            await replica.ReasonAsync() is { } reason
+            && reason.Contains("consider doing reinitialize", StringComparison.Ordinal)
+        );
 
         var answer = await replica.Rest.PostAsync("/reinitialize", new() { ["from_leader"] = true });
         Assert.Equal((200, "reinitialize started"), (answer.Code, answer.Body));
@@ -59,15 +61,21 @@ public class A_new_copy : ClusterTest
             var first = await CopyAsync(otherThan: 0);
             var again = await replica.Rest.PostAsync("/reinitialize", []);
             Assert.Equal((503, "reinitialize already in progress"), (again.Code, again.Body));
-            Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new JsonObject { ["force"] = true })).Code);
+            Assert.Equal(
+                200,
+                (await replica.Rest.PostAsync("/reinitialize", new JsonObject { ["force"] = true })).Code
+            );
             await CopyAsync(otherThan: first.Pid);
         }
 
         await Cluster.WaitUntilStreamingAsync(replica, Patience);
         await AssertWritableAsync(leader.Name);
 
-        Task<LinuxProcess> CopyAsync(int otherThan) => Eventually.YieldsAsync("a new copy is being made", Patience, async () =>
-            (string?)(await replica.Rest.StatusAsync())?["state"] != "creating replica" ? null
-            : replica.ToolProcesses("pg_basebackup").FirstOrDefault(process => process.Pid != otherThan));
+        Task<LinuxProcess> CopyAsync(int otherThan) =>
+            Eventually.YieldsAsync("a new copy is being made", Patience, async () =>
+                (string?)(await replica.Rest.StatusAsync())?["state"] != "creating replica"
+                    ? null
+                    : replica.ToolProcesses("pg_basebackup").FirstOrDefault(process => process.Pid != otherThan)
+            );
     }
 }

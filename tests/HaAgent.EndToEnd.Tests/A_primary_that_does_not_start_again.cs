@@ -13,7 +13,13 @@ public class A_primary_that_does_not_start_again : ClusterTest
     [Fact]
     public async Task Lets_another_lead_after_a_crash_and_after_a_switchover_that_failed()
     {
-        var first = await StartAsync(new ClusterOptions { LoopWaitSeconds = 1, MoreDcs = new() { ["primary_stop_timeout"] = 2 } });
+        var first = await StartAsync(
+            new ClusterOptions
+            {
+                LoopWaitSeconds = 1,
+                MoreDcs = new() { ["primary_stop_timeout"] = 2 },
+            }
+        );
         await Cluster.RequireOneReplicaAsync();
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);

@@ -15,10 +15,18 @@ public class A_primary_that_has_lost_its_lock : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         await old.KillAgentAndGuardAsync();
 
-        await Eventually.HoldsAsync("its lock has expired", Patience, async () => await Cluster.ReadStoreAsync("leader") is null);
+        await Eventually.HoldsAsync("its lock has expired", Patience, async () =>
+            await Cluster.ReadStoreAsync("leader") is null
+        );
         await Eventually.HoldsAsync("a replica says why it waits", Soon, async () =>
-            (await Cluster.Nodes.First(node => node != old).ReasonAsync())?.Contains("wal position moved", StringComparison.Ordinal) == true);
-        await Eventually.KeepsHoldingAsync("nobody takes the lock", TimeSpan.FromSeconds(10), async () => await Cluster.ReadStoreAsync("leader") is null);
+            (await Cluster.Nodes.First(node => node != old).ReasonAsync())?.Contains(
+                "wal position moved",
+                StringComparison.Ordinal
+            ) == true
+        );
+        await Eventually.KeepsHoldingAsync("nobody takes the lock", TimeSpan.FromSeconds(10), async () =>
+            await Cluster.ReadStoreAsync("leader") is null
+        );
         await writer.NextAcknowledgementAsync(Soon);
         Assert.Equal("", writer.Disturbance);
 

@@ -17,22 +17,28 @@ public class A_reload : ClusterTest
         var before = await node.QueryAsync("SHOW shared_buffers");
 
         Rewrite(node, new JsonObject { ["work_mem"] = "9MB", ["shared_buffers"] = "20MB" });
-        await Eventually.HoldsAsync("work_mem is the file's", Soon, async () => await node.QueryAsync("SHOW work_mem") == "9MB");
-        await Eventually.HoldsAsync(
-            "the node says that it waits for a restart", Soon, async () => (bool?)(await node.Rest.StatusAsync())?["pending_restart"] == true);
+        await Eventually.HoldsAsync("work_mem is the file's", Soon, async () =>
+            await node.QueryAsync("SHOW work_mem") == "9MB"
+        );
+        await Eventually.HoldsAsync("the node says that it waits for a restart", Soon, async () =>
+            (bool?)(await node.Rest.StatusAsync())?["pending_restart"] == true
+        );
 
         var reason = (await node.Rest.StatusAsync())!["pending_restart_reason"]!.ToJsonString(); // it has just answered
         Assert.Equal($$$"""{"shared_buffers":{"old_value":"{{{before}}}","new_value":"20MB"}}""", reason);
-        await Eventually.HoldsAsync(
-            "the operator's list says so too",
-            Soon,
-            async () => (await Cluster.Ctl.RunAsync(["list"])).Out.Contains($"shared_buffers: {before}->20MB", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the operator's list says so too", Soon, async () =>
+            (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(
+                $"shared_buffers: {before}->20MB",
+                StringComparison.Ordinal
+            )
+        );
         Assert.Equal(before, await node.QueryAsync("SHOW shared_buffers"));
 
         // Taken back, it waits for nothing any more.
         Rewrite(node, new JsonObject { ["work_mem"] = "9MB" });
-        await Eventually.HoldsAsync(
-            "no restart is waited for", Soon, async () => await node.Rest.StatusAsync() is { } status && status["pending_restart"] is null);
+        await Eventually.HoldsAsync("no restart is waited for", Soon, async () =>
+            await node.Rest.StatusAsync() is { } status && status["pending_restart"] is null
+        );
 
         Assert.Equal("9MB", await node.QueryAsync("SHOW work_mem"));
         Assert.Equal(postmaster, node.PostmasterPid());
@@ -43,10 +49,12 @@ public class A_reload : ClusterTest
 
     private static void Rewrite(AgentProcess node, JsonObject parameters)
     {
-        node.WriteConfiguration(node.Configuration with
-        {
-            MoreLocal = new JsonObject { ["postgresql"] = new JsonObject { ["parameters"] = parameters } },
-        });
+        node.WriteConfiguration(
+            node.Configuration with
+            {
+                MoreLocal = new JsonObject { ["postgresql"] = new JsonObject { ["parameters"] = parameters } },
+            }
+        );
         Assert.True(node.Agent.Send(Signal.Hangup));
     }
 }

@@ -9,17 +9,28 @@ public class A_replica_in_trouble : ClusterTest
     [Fact]
     public async Task Says_that_its_WAL_is_gone_and_that_a_copy_does_not_fit_and_streams_when_there_is_room()
     {
-        var leader = await StartAsync(new ClusterOptions
-        {
-            Nodes = 2,
-            LoopWaitSeconds = 1,
-            VolumeMebibytes = 400,
-            Witness = false,
-            MoreDcs = new() { ["postgresql"] = new JsonObject { ["use_slots"] = false, ["parameters"] = new JsonObject { ["wal_keep_size"] = "16MB" } } },
-        });
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                VolumeMebibytes = 400,
+                Witness = false,
+                MoreDcs = new()
+                {
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["use_slots"] = false,
+                        ["parameters"] = new JsonObject { ["wal_keep_size"] = "16MB" },
+                    },
+                },
+            }
+        );
         var replica = Cluster.Nodes.Single(node => node != leader);
         await replica.StopAsync(Patience);
-        await leader.QueryAsync("CREATE TABLE large WITH (fillfactor = 10) AS SELECT repeat('x', 1000) FROM generate_series(1, 12000)"); // a page for each row: 94 MB
+        await leader.QueryAsync(
+            "CREATE TABLE large WITH (fillfactor = 10) AS SELECT repeat('x', 1000) FROM generate_series(1, 12000)"
+        ); // a page for each row: 94 MB
         for (var file = 0; file < 3; file++)
         {
             await A_full_disk.EndWalFileAsync(leader);
@@ -32,7 +43,9 @@ public class A_replica_in_trouble : ClusterTest
         // The old copy makes room for the beginning of the new one, and not for all of it.
         // The lock files stay open here, or the end of the server would make a little room before the old copy is removed.
         using var pidFile = File.OpenRead(Path.Combine(replica.DataDirectory, "postmaster.pid"));
-        using var socketLock = File.OpenRead(Directory.GetFiles(replica.Configuration.RunFolder, ".s.PGSQL.*.lock").Single());
+        using var socketLock = File.OpenRead(
+            Directory.GetFiles(replica.Configuration.RunFolder, ".s.PGSQL.*.lock").Single()
+        );
         Cluster.VolumeOf(replica).Fill();
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new() { ["force"] = true })).Code);
         await ListSaysAsync("no copy of the cluster could be made");
@@ -41,8 +54,10 @@ public class A_replica_in_trouble : ClusterTest
         await Cluster.WaitUntilStreamingAsync(replica, Patience);
         Assert.Equal("12000", await replica.QueryAsync("SELECT count(*) FROM large"));
 
-        async Task ListSaysAsync(string words) => await Eventually.HoldsAsync($"list says '{words}'", Patience, async () =>
-            (await replica.Rest.GetAsync("/patroni")).Body.Contains(words, StringComparison.Ordinal)
-            && (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(words, StringComparison.Ordinal));
+        async Task ListSaysAsync(string words) =>
+            await Eventually.HoldsAsync($"list says '{words}'", Patience, async () =>
+                (await replica.Rest.GetAsync("/patroni")).Body.Contains(words, StringComparison.Ordinal)
+                && (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(words, StringComparison.Ordinal)
+            );
     }
 }

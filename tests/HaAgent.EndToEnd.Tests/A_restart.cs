@@ -60,19 +60,26 @@ public class A_restart : ClusterTest
         using var left = new RestClient(leader.Configuration.RestPort);
 
         // A frozen process keeps a fast stop waiting.
-        var walWriter = leader.PostgresProcesses().First(p => p.Title.Contains("walwriter", StringComparison.Ordinal)).Pid;
+        var walWriter = leader
+            .PostgresProcesses()
+            .First(p => p.Title.Contains("walwriter", StringComparison.Ordinal))
+            .Pid;
         Assert.True(LinuxProcesses.Send(walWriter, Signal.Stop));
         var asked = left.PostAsync("/restart", []);
-        await Eventually.HoldsAsync("PostgreSQL is being stopped", Soon,
-            async () => (string?)(await leader.Rest.StatusAsync())?["state"] == "restarting");
+        await Eventually.HoldsAsync("PostgreSQL is being stopped", Soon, async () =>
+            (string?)(await leader.Rest.StatusAsync())?["state"] == "restarting"
+        );
         var again = await leader.Rest.PostAsync("/restart", []);
         Assert.Equal((503, "restart already in progress"), (again.Code, again.Body));
         left.Dispose();
         Assert.Equal(0, (await asked).Code);
 
         Assert.True(LinuxProcesses.Send(walWriter, Signal.Continue));
-        await Eventually.HoldsAsync("it runs again", Soon, async () => leader.PostmasterPid() is { } pid && pid != postmaster
-            && (string?)(await leader.Rest.StatusAsync())?["state"] == "running");
+        await Eventually.HoldsAsync("it runs again", Soon, async () =>
+            leader.PostmasterPid() is { } pid
+            && pid != postmaster
+            && (string?)(await leader.Rest.StatusAsync())?["state"] == "running"
+        );
         await AssertWritableAsync(leader.Name);
     }
 
@@ -84,16 +91,24 @@ public class A_restart : ClusterTest
         var replica = Cluster.Nodes.First(node => node != leader);
         var tomorrow = Schedule(TimeSpan.FromDays(1));
         Assert.Equal((202, "Restart scheduled"), Told(await replica.Rest.PostAsync("/restart", tomorrow)));
-        Assert.Equal((409, "Another restart is already scheduled"), Told(await replica.Rest.PostAsync("/restart", tomorrow)));
+        Assert.Equal(
+            (409, "Another restart is already scheduled"),
+            Told(await replica.Rest.PostAsync("/restart", tomorrow))
+        );
         Assert.NotNull((await replica.Rest.StatusAsync())?["scheduled_restart"]?["schedule"]);
         await Eventually.HoldsAsync("the members see it", Soon, async () =>
-            (await leader.Rest.GetAsync("/cluster")).Json["members"]!.AsArray().Any(m => m!["scheduled_restart"]?["postmaster_start_time"] is not null));
+            (await leader.Rest.GetAsync("/cluster")).Json["members"]!
+                .AsArray()
+                .Any(m => m!["scheduled_restart"]?["postmaster_start_time"] is not null)
+        );
         Assert.Equal((200, "scheduled restart deleted"), Told(await replica.Rest.DeleteAsync("/restart")));
         Assert.Equal((404, "no restarts are scheduled"), Told(await replica.Rest.DeleteAsync("/restart")));
 
         var postmaster = replica.PostmasterPid();
         Assert.Equal(202, (await replica.Rest.PostAsync("/restart", Schedule(TimeSpan.FromSeconds(2)))).Code);
-        await Eventually.HoldsAsync("it was restarted", Soon, () => replica.PostmasterPid() is { } pid && pid != postmaster);
+        await Eventually.HoldsAsync("it was restarted", Soon, () =>
+            replica.PostmasterPid() is { } pid && pid != postmaster
+        );
         await Cluster.WaitUntilStreamingAsync(replica, Patience);
         Assert.Null((await replica.Rest.StatusAsync())?["scheduled_restart"]);
         await AssertWritableAsync(leader.Name);
@@ -106,11 +121,15 @@ public class A_restart : ClusterTest
         await Cluster.WaitForReplicasAsync(2, Patience);
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
-        var walWriter = leader.PostgresProcesses().First(p => p.Title.Contains("walwriter", StringComparison.Ordinal)).Pid;
+        var walWriter = leader
+            .PostgresProcesses()
+            .First(p => p.Title.Contains("walwriter", StringComparison.Ordinal))
+            .Pid;
         Assert.True(LinuxProcesses.Send(walWriter, Signal.Stop));
         var asked = leader.Rest.PostAsync("/restart", []);
-        await Eventually.HoldsAsync("PostgreSQL is being stopped", Soon,
-            async () => (string?)(await leader.Rest.StatusAsync())?["state"] == "restarting");
+        await Eventually.HoldsAsync("PostgreSQL is being stopped", Soon, async () =>
+            (string?)(await leader.Rest.StatusAsync())?["state"] == "restarting"
+        );
         await leader.KillAgentAsync();
         Assert.Equal(0, (await asked).Code);
         Assert.True(LinuxProcesses.Send(walWriter, Signal.Continue));
@@ -124,8 +143,6 @@ public class A_restart : ClusterTest
 
     private static (int Code, string Body) Told(RestAnswer answer) => (answer.Code, answer.Body);
 
-    private static JsonObject Schedule(TimeSpan after) => new()
-    {
-        ["schedule"] = DateTimeOffset.UtcNow.Add(after).ToString("O", CultureInfo.InvariantCulture),
-    };
+    private static JsonObject Schedule(TimeSpan after) =>
+        new() { ["schedule"] = DateTimeOffset.UtcNow.Add(after).ToString("O", CultureInfo.InvariantCulture) };
 }

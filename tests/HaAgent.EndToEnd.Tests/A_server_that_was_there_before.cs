@@ -20,9 +20,13 @@ public class A_server_that_was_there_before : ClusterTest
         var postmaster = node.PostmasterPid();
         var file = Path.Combine(node.Folder, "generated.yml");
 
-        var generated = await AgentAsync(Password + "\n",
-            "--generate-config", "--dsn",
-            $"host='{node.Configuration.RunFolder}' port={node.Configuration.PostgresPort} user=postgres", file);
+        var generated = await AgentAsync(
+            Password + "\n",
+            "--generate-config",
+            "--dsn",
+            $"host='{node.Configuration.RunFolder}' port={node.Configuration.PostgresPort} user=postgres",
+            file
+        );
 
         Assert.True(generated.ExitCode == 0, generated.Err);
         Assert.DoesNotContain("mine", generated.Out + generated.Err, StringComparison.Ordinal);
@@ -32,7 +36,11 @@ public class A_server_that_was_there_before : ClusterTest
         Assert.Contains("        work_mem: 4MB\n", text, StringComparison.Ordinal);
 
         // What the operator fills in: where etcd is, the replication password, and the addresses that a test host may use.
-        text = text.Replace("hosts: '#FIXME'", "hosts: " + string.Join(',', Cluster.Store.Endpoints), StringComparison.Ordinal)
+        text = text.Replace(
+                "hosts: '#FIXME'",
+                "hosts: " + string.Join(',', Cluster.Store.Endpoints),
+                StringComparison.Ordinal
+            )
             .Replace("password: '#FIXME'", "password: repl", StringComparison.Ordinal);
         text = Regex.Replace(text, "connect_address: .*:", "connect_address: 192.0.2.1:");
         text = Regex.Replace(text, "listen: .*:8008", $"listen: 127.0.0.1:{node.Configuration.RestPort}");
@@ -42,7 +50,9 @@ public class A_server_that_was_there_before : ClusterTest
 
         node.Start();
 
-        await Eventually.HoldsAsync("the agent leads", Patience, async () => await node.Rest.CheckAsync("/primary") == 200);
+        await Eventually.HoldsAsync("the agent leads", Patience, async () =>
+            await node.Rest.CheckAsync("/primary") == 200
+        );
         Assert.Equal(postmaster, node.PostmasterPid());
         Assert.Equal("precious", await AskAsync(node, "SELECT what FROM goods"));
         Assert.Null((await node.Rest.StatusAsync())!["pending_restart"]);
@@ -53,10 +63,21 @@ public class A_server_that_was_there_before : ClusterTest
         var passwordFile = Path.Combine(node.Folder, "pw");
         await File.WriteAllTextAsync(passwordFile, Password + "\n", TestContext.Current.CancellationToken);
         ServiceUser.Own(passwordFile);
-        (await Command.RunAsync(
-            Path.Combine(node.Configuration.BinFolder, "initdb"),
-            ["--pgdata", node.DataDirectory, "--no-sync", "--auth=scram-sha-256", "--username=postgres", $"--pwfile={passwordFile}"],
-            Patience, unprivileged: true)).OrThrow();
+        (
+            await Command.RunAsync(
+                Path.Combine(node.Configuration.BinFolder, "initdb"),
+                [
+                    "--pgdata",
+                    node.DataDirectory,
+                    "--no-sync",
+                    "--auth=scram-sha-256",
+                    "--username=postgres",
+                    $"--pwfile={passwordFile}",
+                ],
+                Patience,
+                unprivileged: true
+            )
+        ).OrThrow();
         await File.AppendAllTextAsync(
             Path.Combine(node.DataDirectory, "postgresql.conf"),
             $"""
@@ -67,18 +88,28 @@ public class A_server_that_was_there_before : ClusterTest
             cluster_name = 'shop'
             work_mem = 4MB
             """,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await node.PgCtlAsync("start", "--log", Path.Combine(node.DataDirectory, "by-hand.log"));
         await AskAsync(node, "CREATE TABLE goods AS SELECT 'precious' AS what");
         await AskAsync(node, "CREATE ROLE repl_user REPLICATION LOGIN PASSWORD 'repl'");
     }
 
-    private Task<CommandResult> AgentAsync(string input, params string[] words) => Command.RunAsync(
-        AgentBinaries.Agent, words, Patience, input, new Dictionary<string, string?> { ["HOME"] = Cluster.Nodes[0].Folder }, unprivileged: true);
+    private Task<CommandResult> AgentAsync(string input, params string[] words) =>
+        Command.RunAsync(
+            AgentBinaries.Agent,
+            words,
+            Patience,
+            input,
+            new Dictionary<string, string?> { ["HOME"] = Cluster.Nodes[0].Folder },
+            unprivileged: true
+        );
 
     private static async Task<string?> AskAsync(AgentProcess node, string sql)
     {
-        await using var source = NpgsqlDataSource.Create(new NpgsqlConnectionStringBuilder(node.ConnectionString) { Password = Password });
+        await using var source = NpgsqlDataSource.Create(
+            new NpgsqlConnectionStringBuilder(node.ConnectionString) { Password = Password }
+        );
         await using var command = source.CreateCommand(sql);
         return await command.ExecuteScalarAsync(TestContext.Current.CancellationToken) as string;
     }

@@ -18,7 +18,9 @@ public class A_stop_that_is_held_up : ClusterTest
         var hang = folder.File("hang");
         var command = $"while test -e {ShellText.Quote(hang)}; do sleep 0.1; done";
         var archiving = new JsonObject { ["archive_mode"] = "on", ["archive_command"] = command };
-        var old = await StartAsync(new ClusterOptions { MoreDcs = new() { ["postgresql"] = new JsonObject { ["parameters"] = archiving } } });
+        var old = await StartAsync(
+            new ClusterOptions { MoreDcs = new() { ["postgresql"] = new JsonObject { ["parameters"] = archiving } } }
+        );
         var (candidate, hung) = (Cluster.Nodes.First(n => n != old), Cluster.Nodes.Last(n => n != old));
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
@@ -26,7 +28,9 @@ public class A_stop_that_is_held_up : ClusterTest
         await File.WriteAllTextAsync(hang, "");
         await old.QueryAsync("SELECT pg_switch_wal()");
         await Eventually.HoldsAsync("the archiver hangs", Soon, () =>
-            old.PostgresProcesses().Any(process => process.Title.Contains("archiver archiving", StringComparison.Ordinal)));
+            old.PostgresProcesses()
+                .Any(process => process.Title.Contains("archiver archiving", StringComparison.Ordinal))
+        );
         var restarted = await old.Rest.PostAsync("/restart", []);
         Assert.Equal((200, "restarted successfully"), (restarted.Code, restarted.Body));
         await Cluster.WaitForReplicasAsync(2, Patience);
@@ -34,14 +38,23 @@ public class A_stop_that_is_held_up : ClusterTest
         using (StoppedProcess.ReceiverOf(hung))
         {
             // More than the connection takes: the walsender cannot even be told that the server stops.
-            await old.QueryAsync("SELECT count(pg_logical_emit_message(false, '', repeat('x', 1000000))) FROM generate_series(1, 30)");
-            var answer = old.Rest.PostAsync("/switchover", new() { ["leader"] = old.Name, ["candidate"] = candidate.Name });
+            await old.QueryAsync(
+                "SELECT count(pg_logical_emit_message(false, '', repeat('x', 1000000))) FROM generate_series(1, 30)"
+            );
+            var answer = old.Rest.PostAsync(
+                "/switchover",
+                new() { ["leader"] = old.Name, ["candidate"] = candidate.Name }
+            );
             await Cluster.WaitForLeaderAsync(candidate, Bound);
             await writer.NextAcknowledgementAsync(Soon);
             await answer;
         }
 
-        Measured.Note("with an archiver and a replica that hang, until the next row", writer.LongestInterruption().Length, "15 s");
+        Measured.Note(
+            "with an archiver and a replica that hang, until the next row",
+            writer.LongestInterruption().Length,
+            "15 s"
+        );
         File.Delete(hang);
         await Cluster.WaitForReplicasAsync(2, Patience);
         await AssertNothingLostAsync(writer, Cluster.Nodes);

@@ -17,7 +17,10 @@ public class A_subscription : ClusterTest
         MoreDcs = new()
         {
             ["synchronous_mode"] = true,
-            ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["wal_level"] = "logical", ["wal_receiver_status_interval"] = "1s" } },
+            ["postgresql"] = new JsonObject
+            {
+                ["parameters"] = new JsonObject { ["wal_level"] = "logical", ["wal_receiver_status_interval"] = "1s" },
+            },
         },
     };
 
@@ -26,17 +29,38 @@ public class A_subscription : ClusterTest
     {
         var first = await StartAsync(Options);
         await first.QueryAsync($"CREATE PUBLICATION {Slot} FOR TABLE {WriterClient.Table}"); // a slot that is older would not know of it
-        var asked = await first.Rest.PatchConfigAsync(new()
-        {
-            ["slots"] = new JsonObject { [Slot] = new JsonObject { ["type"] = "logical", ["database"] = "postgres", ["plugin"] = "pgoutput" } },
-        });
+        var asked = await first.Rest.PatchConfigAsync(
+            new()
+            {
+                ["slots"] = new JsonObject
+                {
+                    [Slot] = new JsonObject
+                    {
+                        ["type"] = "logical",
+                        ["database"] = "postgres",
+                        ["plugin"] = "pgoutput",
+                    },
+                },
+            }
+        );
         Assert.True(asked.Code == 200, asked.Body);
         await Eventually.HoldsAsync("the leader has the slot", Patience, async () => await HasSlotAsync(first));
-        await using var outside = await TestCluster.StartAsync(new() { Scope = "outside", Nodes = 1, Store = Cluster.Store, Witness = false, Password = "secret" });
+        await using var outside = await TestCluster.StartAsync(
+            new()
+            {
+                Scope = "outside",
+                Nodes = 1,
+                Store = Cluster.Store,
+                Witness = false,
+                Password = "secret",
+            }
+        );
         var subscriber = outside.Nodes[0];
-        await subscriber.QueryAsync($"""
+        await subscriber.QueryAsync(
+            $"""
             CREATE SUBSCRIPTION {Slot} CONNECTION '{Anybody()}' PUBLICATION {Slot} WITH (create_slot = false, copy_data = false)
-            """);
+            """
+        );
         await using var writer = Cluster.StartWriter(Pace);
         await WaitForSafeCopiesAsync(first);
 
@@ -47,9 +71,12 @@ public class A_subscription : ClusterTest
         await WaitForSafeCopiesAsync(second);
 
         // Before version 17 PostgreSQL sends a subscriber what no replica may have yet. Who has such a row when the primary is lost, skips others later.
-        var sender = await Eventually.YieldsAsync(
-            "the subscriber reads from the new leader", Patience, () => second.QueryAsync($"SELECT active_pid FROM pg_replication_slots WHERE slot_name = '{Slot}'"));
-        Assert.True(LinuxProcesses.Send(int.Parse(sender, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop));
+        var sender = await Eventually.YieldsAsync("the subscriber reads from the new leader", Patience, () =>
+            second.QueryAsync($"SELECT active_pid FROM pg_replication_slots WHERE slot_name = '{Slot}'")
+        );
+        Assert.True(
+            LinuxProcesses.Send(int.Parse(sender, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop)
+        );
         await writer.NextAcknowledgementAsync(Patience);
         await Cluster.LoseHostAndLeaseAsync(second);
         var third = await Cluster.WaitForLeaderAsync(Patience, otherThan: second);
@@ -59,8 +86,9 @@ public class A_subscription : ClusterTest
         await AssertNothingLostAsync(writer, Cluster.Nodes);
 
         var written = await third.QueryAsync($"SELECT count(*) FROM {WriterClient.Table}");
-        await Eventually.HoldsAsync(
-            $"the subscriber has all {written} rows", Patience, async () => await subscriber.QueryAsync($"SELECT count(*) FROM {WriterClient.Table}") == written);
+        await Eventually.HoldsAsync($"the subscriber has all {written} rows", Patience, async () =>
+            await subscriber.QueryAsync($"SELECT count(*) FROM {WriterClient.Table}") == written
+        );
         await AssertOneWriterAtMostAsync();
     }
 
@@ -77,11 +105,15 @@ public class A_subscription : ClusterTest
         foreach (var replica in Cluster.Nodes.Where(node => node != leader))
         {
             await Eventually.HoldsAsync($"{replica.Name} has a copy of the slot that is safe", Patience, async () =>
-                await HasSlotAsync(replica) && replica.LastLog(int.MaxValue).LastIndexOf($"Logical slot {Slot} is safe", StringComparison.Ordinal)
-                    > replica.LastLog(int.MaxValue).LastIndexOf("Starting PostgreSQL", StringComparison.Ordinal));
+                await HasSlotAsync(replica)
+                && replica.LastLog(int.MaxValue).LastIndexOf($"Logical slot {Slot} is safe", StringComparison.Ordinal)
+                    > replica.LastLog(int.MaxValue).LastIndexOf("Starting PostgreSQL", StringComparison.Ordinal)
+            );
         }
     }
 
     private static async Task<bool> HasSlotAsync(AgentProcess node) =>
-        await node.QueryAsync($"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}' AND wal_status <> 'lost'") == "1";
+        await node.QueryAsync(
+            $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}' AND wal_status <> 'lost'"
+        ) == "1";
 }

@@ -12,19 +12,36 @@ public class A_switchover : ClusterTest
     [Quick]
     public async Task To_a_named_candidate_loses_no_row_and_hardly_interrupts()
     {
-        var old = await StartAsync(new ClusterOptions { TtlSeconds = 30, LoopWaitSeconds = 10, RetryTimeoutSeconds = 10 });
+        var old = await StartAsync(
+            new ClusterOptions
+            {
+                TtlSeconds = 30,
+                LoopWaitSeconds = 10,
+                RetryTimeoutSeconds = 10,
+            }
+        );
         var candidate = Cluster.Nodes.Last(n => n != old);
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
 
-        var switched = await Cluster.Ctl.RunAsync(["switchover", "--leader", old.Name, "--candidate", candidate.Name, "--force"]);
+        var switched = await Cluster.Ctl.RunAsync([
+            "switchover",
+            "--leader",
+            old.Name,
+            "--candidate",
+            candidate.Name,
+            "--force",
+        ]);
         Assert.True(switched.ExitCode == 0, switched.Err);
         Assert.Contains($"Successfully switched over to \"{candidate.Name}\"", switched.Out, StringComparison.Ordinal);
         await Cluster.WaitForLeaderAsync(candidate, Soon);
         await writer.NextAcknowledgementAsync(Soon);
         var interruption = writer.LongestInterruption().Length;
         Measured.Note("switchover, default settings, until the next row", interruption, "1 s; goal 0.3 s");
-        Assert.True(interruption < TimeSpan.FromSeconds(8), $"interrupted for {interruption}: somebody waited for a cycle or for the lease");
+        Assert.True(
+            interruption < TimeSpan.FromSeconds(8),
+            $"interrupted for {interruption}: somebody waited for a cycle or for the lease"
+        );
 
         await Cluster.WaitForReplicasAsync(2, Patience);
         await AssertWritableAsync(candidate.Name);
@@ -57,8 +74,18 @@ public class A_switchover : ClusterTest
         var old = await StartAsync(new ClusterOptions());
         await Cluster.WaitForReplicasAsync(2, Patience);
         var candidate = Cluster.Nodes.Last(n => n != old);
-        var later = DateTimeOffset.UtcNow.AddSeconds(3).ToString("O", System.Globalization.CultureInfo.InvariantCulture);
-        var answer = await old.Rest.PostAsync("/switchover", new() { ["leader"] = old.Name, ["candidate"] = candidate.Name, ["scheduled_at"] = later });
+        var later = DateTimeOffset
+            .UtcNow.AddSeconds(3)
+            .ToString("O", System.Globalization.CultureInfo.InvariantCulture);
+        var answer = await old.Rest.PostAsync(
+            "/switchover",
+            new()
+            {
+                ["leader"] = old.Name,
+                ["candidate"] = candidate.Name,
+                ["scheduled_at"] = later,
+            }
+        );
         Assert.Equal((202, "Switchover scheduled"), (answer.Code, answer.Body));
         Assert.NotNull((await old.Rest.GetAsync("/cluster")).Json["scheduled_switchover"]?["at"]);
         await Cluster.WaitForLeaderAsync(candidate, Soon);
@@ -76,11 +103,10 @@ public class A_switchover : ClusterTest
     {
         var old = await StartAsync(new ClusterOptions { HaProxy = true });
         var haproxy = Cluster.HaProxy!;
-        await Eventually.HoldsAsync(
-            "HAProxy sends writers to the leader and readers to the replicas",
-            Soon,
-            async () => (await haproxy.UpServersAsync(write: true)).SequenceEqual([old.Name])
-                && (await haproxy.UpServersAsync(write: false)).Count == 2);
+        await Eventually.HoldsAsync("HAProxy sends writers to the leader and readers to the replicas", Soon, async () =>
+            (await haproxy.UpServersAsync(write: true)).SequenceEqual([old.Name])
+            && (await haproxy.UpServersAsync(write: false)).Count == 2
+        );
         await using var session = new NpgsqlConnection(Cluster.ThroughHaProxy(haproxy.WritePort));
         await session.OpenAsync();
         await using var writer = Cluster.StartWriterThroughHaProxy(Pace);
@@ -90,14 +116,21 @@ public class A_switchover : ClusterTest
         Assert.True(answer.Code == 200, $"{answer.Code} {answer.Body}");
         var leader = await Cluster.WaitForLeaderAsync(Soon, otherThan: old);
         await writer.NextAcknowledgementAsync(Soon);
-        Measured.Note("switchover through HAProxy, until the next row", writer.LongestInterruption().Length, "2.5 s is the goal");
+        Measured.Note(
+            "switchover through HAProxy, until the next row",
+            writer.LongestInterruption().Length,
+            "2.5 s is the goal"
+        );
 
         await Eventually.HoldsAsync(
             "HAProxy sends writers to the new leader and readers to the others",
             Patience,
-            async () => (await haproxy.UpServersAsync(write: true)).SequenceEqual([leader.Name])
-                && (await haproxy.UpServersAsync(write: false)).Order().SequenceEqual(
-                    Cluster.Nodes.Where(n => n != leader).Select(n => n.Name).Order()));
+            async () =>
+                (await haproxy.UpServersAsync(write: true)).SequenceEqual([leader.Name])
+                && (await haproxy.UpServersAsync(write: false))
+                    .Order()
+                    .SequenceEqual(Cluster.Nodes.Where(n => n != leader).Select(n => n.Name).Order())
+        );
         await Assert.ThrowsAnyAsync<NpgsqlException>(async () =>
         {
             await using var command = new NpgsqlCommand($"INSERT INTO {WriterClient.Table} VALUES (-2)", session);
@@ -124,7 +157,11 @@ public class A_switchover : ClusterTest
         Assert.True(answer.Code == 503, $"{answer.Code} {answer.Body}");
         await Cluster.WaitForLeaderAsync(old, Patience);
         await writer.NextAcknowledgementAsync(Soon);
-        Assert.Contains("a clean end of PostgreSQL is not confirmed", await File.ReadAllTextAsync(old.LogFile), StringComparison.Ordinal);
+        Assert.Contains(
+            "a clean end of PostgreSQL is not confirmed",
+            await File.ReadAllTextAsync(old.LogFile),
+            StringComparison.Ordinal
+        );
 
         await Cluster.WaitForReplicasAsync(2, Patience);
         await AssertNothingLostAsync(writer, Cluster.Nodes);
@@ -132,7 +169,9 @@ public class A_switchover : ClusterTest
     }
 
     /// <summary>What the node did in the last change of leader, by its metrics.</summary>
-    private static async Task<IEnumerable<string>> PhasesAsync(AgentProcess node) => (await node.Rest.GetAsync("/metrics")).Body.Split('\n')
-        .Where(line => line.StartsWith("haagent_last_handover_milliseconds{", StringComparison.Ordinal))
-        .Select(line => line.Split("phase=\"")[1].Split('"')[0]);
+    private static async Task<IEnumerable<string>> PhasesAsync(AgentProcess node) =>
+        (await node.Rest.GetAsync("/metrics"))
+            .Body.Split('\n')
+            .Where(line => line.StartsWith("haagent_last_handover_milliseconds{", StringComparison.Ordinal))
+            .Select(line => line.Split("phase=\"")[1].Split('"')[0]);
 }

@@ -21,7 +21,9 @@ public class A_switchover_with_synchronous_replication : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         foreach (var mode in (string[])["off", "on", "quorum"])
         {
-            var answer = await (await Cluster.WaitForLeaderAsync(Soon)).Rest.PatchConfigAsync(new() { ["synchronous_mode"] = mode });
+            var answer = await (await Cluster.WaitForLeaderAsync(Soon)).Rest.PatchConfigAsync(
+                new() { ["synchronous_mode"] = mode }
+            );
             Assert.True(answer.Code == 200, answer.Body);
             var gaps = new List<TimeSpan>();
             for (var round = 0; round < Rounds; round++)
@@ -31,8 +33,10 @@ public class A_switchover_with_synchronous_replication : ClusterTest
 
             Measured.Note(
                 $"no commits during a switchover, synchronous_mode {mode}",
-                string.Join(", ", gaps.Select(gap => gap.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture))) + " s",
-                "printed only");
+                string.Join(", ", gaps.Select(gap => gap.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture)))
+                    + " s",
+                "printed only"
+            );
         }
 
         await AssertNothingLostAsync(writer, Cluster.Nodes);
@@ -45,11 +49,19 @@ public class A_switchover_with_synchronous_replication : ClusterTest
         await Cluster.WaitForReplicasAsync(2, Patience);
         var candidate = await Eventually.YieldsAsync("a standby may take over", Patience, async () =>
         {
-            var named = mode == "off" ? null : (string?)JsonNode.Parse((await Cluster.ReadStoreAsync("sync"))?.Value ?? "{}")!["sync_standby"];
-            return Cluster.Nodes.FirstOrDefault(node => node != leader && (mode == "off" || (named ?? "").Split(',').Contains(node.Name)));
+            var named =
+                mode == "off"
+                    ? null
+                    : (string?)JsonNode.Parse((await Cluster.ReadStoreAsync("sync"))?.Value ?? "{}")!["sync_standby"];
+            return Cluster.Nodes.FirstOrDefault(node =>
+                node != leader && (mode == "off" || (named ?? "").Split(',').Contains(node.Name))
+            );
         });
         var began = Clock.GetTimestamp();
-        var asked = await leader.Rest.PostAsync("/switchover", new() { ["leader"] = leader.Name, ["candidate"] = candidate.Name });
+        var asked = await leader.Rest.PostAsync(
+            "/switchover",
+            new() { ["leader"] = leader.Name, ["candidate"] = candidate.Name }
+        );
         Assert.True(asked.Code == 200, asked.Body);
         await writer.NextAcknowledgementAsync(Patience);
         return writer.LongestInterruption(began).Length;

@@ -15,17 +15,31 @@ public class A_watchdog : ClusterTest
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1 });
         var device = Path.Combine(Node.Folder, "watchdog");
-        Node.WriteConfiguration(Node.Configuration with
-        {
-            MoreLocal = new JsonObject { ["watchdog"] = new JsonObject { ["mode"] = "required", ["device"] = device, ["driver"] = "testing" } },
-        });
+        Node.WriteConfiguration(
+            Node.Configuration with
+            {
+                MoreLocal = new JsonObject
+                {
+                    ["watchdog"] = new JsonObject
+                    {
+                        ["mode"] = "required",
+                        ["device"] = device,
+                        ["driver"] = "testing",
+                    },
+                },
+            }
+        );
 
         Node.Start();
         var why = $"Watchdog device is not usable: {device}: No such file or directory";
         await Eventually.HoldsAsync("the node says why it must not lead", Patience, async () =>
-            await Node.Rest.StatusAsync() is { } status && (bool?)status["watchdog_failed"] == true
-            && ((string?)status["haagent"]?["may_not_lead"])?.StartsWith(why, StringComparison.Ordinal) == true);
-        await Eventually.HoldsAsync("its log says so too", Soon, () => Node.LastLog().Contains(why, StringComparison.Ordinal));
+            await Node.Rest.StatusAsync() is { } status
+            && (bool?)status["watchdog_failed"] == true
+            && ((string?)status["haagent"]?["may_not_lead"])?.StartsWith(why, StringComparison.Ordinal) == true
+        );
+        await Eventually.HoldsAsync("its log says so too", Soon, () =>
+            Node.LastLog().Contains(why, StringComparison.Ordinal)
+        );
         Assert.Null(await Cluster.ReadStoreAsync("leader"));
 
         Fifo.Create(device);
@@ -35,7 +49,9 @@ public class A_watchdog : ClusterTest
 
         Send(Signal.Stop);
         pipe.ReadAll();
-        await Eventually.HoldsAsync("the lease guard has ended the server of the frozen agent", Patience, () => Node.PostgresProcesses().Count == 0);
+        await Eventually.HoldsAsync("the lease guard has ended the server of the frozen agent", Patience, () =>
+            Node.PostgresProcesses().Count == 0
+        );
         Assert.Equal("", pipe.ReadAll());
         Send(Signal.Continue);
         await Cluster.WaitForLeaderAsync(Patience);

@@ -36,7 +36,11 @@ public class A_wrong_password : ClusterTest
         Assert.Equal(1, await Node.Agent.WaitForExitAsync(Patience));
 
         var last = Node.LastLog(1);
-        Assert.StartsWith(user is null ? "etcd3.username: is not set" : $"etcd3.username = '{user}': ", last, StringComparison.Ordinal);
+        Assert.StartsWith(
+            user is null ? "etcd3.username: is not set" : $"etcd3.username = '{user}': ",
+            last,
+            StringComparison.Ordinal
+        );
         Assert.Contains("etcd3.password", last, StringComparison.Ordinal);
         var log = Node.LastLog(1000);
         Assert.DoesNotContain("secret", log, StringComparison.Ordinal);
@@ -63,23 +67,27 @@ public class A_wrong_password : ClusterTest
         File.Delete(Node.LogFile);
         Node.Start();
         await AssertSaidAsync();
-        await Eventually.HoldsAsync("the node is not writable any more", Patience, async () => !await Node.IsWritableAsync());
+        await Eventually.HoldsAsync("the node is not writable any more", Patience, async () =>
+            !await Node.IsWritableAsync()
+        );
         Assert.True(Node.IsRunning, Node.LastLog());
 
         await Cluster.Store.ChangePasswordAsync(User, Right);
         await Cluster.WaitForLeaderAsync(Patience);
         Assert.DoesNotContain("secret", Node.LastLog(1000), StringComparison.Ordinal);
 
-        Task AssertSaidAsync() => Eventually.HoldsAsync(
-            "the agent says that etcd does not let it in",
-            Soon,
-            () => Node.LastLog(1000).Contains($"etcd3.username = '{User}': etcd does not let this user in", StringComparison.Ordinal));
+        Task AssertSaidAsync() =>
+            Eventually.HoldsAsync("the agent says that etcd does not let it in", Soon, () =>
+                Node.LastLog(1000)
+                    .Contains($"etcd3.username = '{User}': etcd does not let this user in", StringComparison.Ordinal)
+            );
     }
 
     [Fact]
     public async Task Of_the_superuser_is_one_sentence_now_and_then_until_it_is_corrected()
     {
-        const string Sentence = "postgresql.authentication.superuser.username = 'postgres': PostgreSQL does not let this user in";
+        const string Sentence =
+            "postgresql.authentication.superuser.username = 'postgres': PostgreSQL does not let this user in";
         await PrepareAsync(Options);
         Node.Start();
         await Cluster.WaitForLeaderAsync(Patience);
@@ -89,8 +97,9 @@ public class A_wrong_password : ClusterTest
 
         Node.WriteConfiguration(right with { SuperuserPassword = Wrong });
         Node.Start();
-        await Eventually.HoldsAsync(
-            "the agent names the setting", Patience, () => Node.LastLog(1000).Contains(Sentence, StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the agent names the setting", Patience, () =>
+            Node.LastLog(1000).Contains(Sentence, StringComparison.Ordinal)
+        );
         await Cluster.WaitForCyclesAsync(3, Patience); // each of them asks the server again
         var log = Node.LastLog(1000);
         Assert.True(Node.IsRunning, log);
@@ -106,8 +115,14 @@ public class A_wrong_password : ClusterTest
 
     private AgentProcess Node => Cluster.Nodes[0];
 
-    private void UseLogin(string? user, string? password) => Node.WriteConfiguration(Node.Configuration with
-    {
-        MoreLocal = new() { ["etcd3"] = new JsonObject { ["username"] = user, ["password"] = password } },
-    });
+    private void UseLogin(string? user, string? password) =>
+        Node.WriteConfiguration(
+            Node.Configuration with
+            {
+                MoreLocal = new()
+                {
+                    ["etcd3"] = new JsonObject { ["username"] = user, ["password"] = password },
+                },
+            }
+        );
 }

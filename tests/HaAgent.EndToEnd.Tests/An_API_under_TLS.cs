@@ -16,13 +16,28 @@ public class An_API_under_TLS : ClusterTest
         var certificates = TestCertificates.Create(Path.Combine(folder.Path, "own"));
         var old = await StartAsync(new ClusterOptions { Nodes = 2, Certificates = certificates });
         var candidate = Cluster.Nodes.Single(n => n != old);
-        Assert.Contains("\"api_url\":\"https://", (await Cluster.ReadStoreAsync($"members/{old.Name}"))!.Value, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"api_url\":\"https://",
+            (await Cluster.ReadStoreAsync($"members/{old.Name}"))!.Value,
+            StringComparison.Ordinal
+        );
 
         // The key changes hands only when the candidate has been asked for its position, and has answered.
-        var switched = await Cluster.Ctl.RunAsync(["switchover", "--leader", old.Name, "--candidate", candidate.Name, "--force"]);
+        var switched = await Cluster.Ctl.RunAsync([
+            "switchover",
+            "--leader",
+            old.Name,
+            "--candidate",
+            candidate.Name,
+            "--force",
+        ]);
         Assert.True(switched.ExitCode == 0, switched.Err);
         await Cluster.WaitForLeaderAsync(candidate, Soon);
-        Assert.Contains("released leader key: a candidate has everything", await File.ReadAllTextAsync(old.LogFile), StringComparison.Ordinal);
+        Assert.Contains(
+            "released leader key: a candidate has everything",
+            await File.ReadAllTextAsync(old.LogFile),
+            StringComparison.Ordinal
+        );
 
         // A new certificate of the same authority would do; one of another shows at once that it is in use.
         var renewed = TestCertificates.Create(Path.Combine(folder.Path, "renewed"));
@@ -45,8 +60,10 @@ public class An_API_under_TLS : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    private static Task WaitForLogAsync(AgentProcess node, string text) => Eventually.HoldsAsync(
-        $"the log of {node.Name} says '{text}'", Soon, async () => (await File.ReadAllTextAsync(node.LogFile)).Contains(text, StringComparison.Ordinal));
+    private static Task WaitForLogAsync(AgentProcess node, string text) =>
+        Eventually.HoldsAsync($"the log of {node.Name} says '{text}'", Soon, async () =>
+            (await File.ReadAllTextAsync(node.LogFile)).Contains(text, StringComparison.Ordinal)
+        );
 
     /// <summary>The client's certificate is of the old authority, the server's of the new one.</summary>
     private static TestCertificates Trusting(TestCertificates server, TestCertificates client)

@@ -15,7 +15,14 @@ public class An_etcd_section_of_old : ClusterTest
     {
         using var folder = TempFolder.Create("v2");
         await using var etcd = await EtcdServers.StartAsync(new() { AnswersV2 = true, Folder = folder.Path });
-        await PrepareAsync(new ClusterOptions { Nodes = 1, Store = etcd, MoreLocal = Section("etcd", etcd) });
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                Store = etcd,
+                MoreLocal = Section("etcd", etcd),
+            }
+        );
         var node = Cluster.Nodes[0];
         await SetAsync(etcd, "leader", "x");
         await SetAsync(etcd, "initialize", "7000000000000000001");
@@ -53,7 +60,11 @@ public class An_etcd_section_of_old : ClusterTest
         await etcd.KillAllAsync();
         node.Start();
         await Eventually.HoldsAsync(
-            "the agent says what it waits for", Patience, () => CountInLog(node, Unclear) > 0, TestContext.Current.CancellationToken);
+            "the agent says what it waits for",
+            Patience,
+            () => CountInLog(node, Unclear) > 0,
+            TestContext.Current.CancellationToken
+        );
         etcd.StartAll();
         await AssertRefusedAsync(node);
         Assert.Empty(await etcd.ReadAllAsync("/service/"));
@@ -70,7 +81,8 @@ public class An_etcd_section_of_old : ClusterTest
             "the store knows the node and the configuration",
             Patience,
             async () => (await etcd.ReadAllAsync("/service/")).Keys.Intersect(needed).Count() == needed.Length,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         var resumed = await Cluster.Ctl.RunAsync(["resume", "--wait"]);
         Assert.True(resumed.ExitCode == 0, resumed.ToString());
         await writer.NextAcknowledgementAsync(Soon);
@@ -82,26 +94,35 @@ public class An_etcd_section_of_old : ClusterTest
     private static async Task AssertRefusedAsync(AgentProcess node)
     {
         Assert.Equal(1, await node.Agent.WaitForExitAsync(Patience));
-        Assert.Contains("etcd: this etcd holds the cluster's keys in its old v2 protocol (", node.LastLog(), StringComparison.Ordinal);
+        Assert.Contains(
+            "etcd: this etcd holds the cluster's keys in its old v2 protocol (",
+            node.LastLog(),
+            StringComparison.Ordinal
+        );
     }
 
     private static int CountInLog(AgentProcess node, string text) =>
         File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal));
 
-    private static JsonObject Section(string name, EtcdServers etcd) => new()
-    {
-        ["etcd3"] = null,
-        [name] = new JsonObject { ["hosts"] = etcd.Hosts },
-    };
+    private static JsonObject Section(string name, EtcdServers etcd) =>
+        new()
+        {
+            ["etcd3"] = null,
+            [name] = new JsonObject { ["hosts"] = etcd.Hosts },
+        };
 
-    private static Task SetAsync(EtcdServers etcd, string key, string value) => SendAsync(etcd, HttpMethod.Put, "/" + key, "value=" + value);
+    private static Task SetAsync(EtcdServers etcd, string key, string value) =>
+        SendAsync(etcd, HttpMethod.Put, "/" + key, "value=" + value);
 
     private static Task RemoveAsync(EtcdServers etcd) => SendAsync(etcd, HttpMethod.Delete, "?recursive=true", "");
 
     private static async Task SendAsync(EtcdServers etcd, HttpMethod method, string key, string body)
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        using var request = new HttpRequestMessage(method, new Uri($"{etcd.Members[0].ClientUrl}/v2/keys/service/batman{key}"))
+        using var request = new HttpRequestMessage(
+            method,
+            new Uri($"{etcd.Members[0].ClientUrl}/v2/keys/service/batman{key}")
+        )
         {
             Content = new StringContent(body, Encoding.ASCII, "application/x-www-form-urlencoded"),
         };

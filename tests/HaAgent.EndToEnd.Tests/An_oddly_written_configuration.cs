@@ -15,17 +15,23 @@ public class An_oddly_written_configuration : ClusterTest
     [Fact]
     public async Task Makes_a_cluster_like_any_other()
     {
-        await PrepareAsync(new ClusterOptions
-        {
-            Nodes = 3,
-            Scope = "Shop 1.eu",
-            MoreDcs = JsonNode.Parse("""
-                {
-                  "ttl": "20", "loop_wait": "5", "retry_timeout": "5", "maximum_lag_on_failover": "1048576",
-                  "postgresql": { "use_pg_rewind": "yes", "parameters": { "max_connections": "90", "work_mem": "8192" } }
-                }
-                """)!.AsObject(),
-        });
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 3,
+                Scope = "Shop 1.eu",
+                MoreDcs = JsonNode
+                    .Parse(
+                        """
+                        {
+                          "ttl": "20", "loop_wait": "5", "retry_timeout": "5", "maximum_lag_on_failover": "1048576",
+                          "postgresql": { "use_pg_rewind": "yes", "parameters": { "max_connections": "90", "work_mem": "8192" } }
+                        }
+                        """
+                    )!
+                    .AsObject(),
+            }
+        );
         var (a, b, c) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
         Write(a, "Node A.1", "[::]:{0}", "[::1]:{0}", "'::1,127.0.0.1:{0}'");
         Write(b, "node-b.example.org", "*:{0}", "::1:{0}", "*:{0}");
@@ -35,19 +41,36 @@ public class An_oddly_written_configuration : ClusterTest
         Assert.Equal($"postgres://[::1]:{a.Configuration.PostgresPort}/postgres", await PublishedAsync(a));
         Assert.Equal($"postgres://[::1]:{b.Configuration.PostgresPort}/postgres", await PublishedAsync(b));
         var leader = await Cluster.WaitForLeaderAsync(Soon);
-        Assert.Equal(("90", "8MB"), (await leader.QueryAsync("SHOW max_connections"), await leader.QueryAsync("SHOW work_mem")));
+        Assert.Equal(
+            ("90", "8MB"),
+            (await leader.QueryAsync("SHOW max_connections"), await leader.QueryAsync("SHOW work_mem"))
+        );
 
         // The dynamic configuration takes numbers as text as well.
-        var patched = await leader.Rest.PatchConfigAsync(JsonNode.Parse(
-            """{ "ttl": "21", "postgresql": { "parameters": { "work_mem": "16384", "random_page_cost": "1.5" } } }""")!.AsObject());
+        var patched = await leader.Rest.PatchConfigAsync(
+            JsonNode
+                .Parse(
+                    """{ "ttl": "21", "postgresql": { "parameters": { "work_mem": "16384", "random_page_cost": "1.5" } } }"""
+                )!
+                .AsObject()
+        );
         Assert.Equal(200, patched.Code);
         await Eventually.HoldsAsync("every server has the new value", Patience, async () =>
-            (await Task.WhenAll(Cluster.Nodes.Select(node => node.QueryAsync("SHOW work_mem")))).All(value => value == "16MB"));
+            (await Task.WhenAll(Cluster.Nodes.Select(node => node.QueryAsync("SHOW work_mem")))).All(value =>
+                value == "16MB"
+            )
+        );
 
         // From hand to hand, by names that a shell and a URL must be told carefully.
         foreach (var next in Cluster.Nodes.Where(node => node != leader))
         {
-            var switchover = await Cluster.Ctl.RunAsync(["switchover", Cluster.Scope, "--candidate", next.Name, "--force"]);
+            var switchover = await Cluster.Ctl.RunAsync([
+                "switchover",
+                Cluster.Scope,
+                "--candidate",
+                next.Name,
+                "--force",
+            ]);
             Assert.True(switchover.ExitCode == 0, switchover.Out + switchover.Err);
             await Cluster.WaitForLeaderAsync(next, Patience);
             await Cluster.WaitForReplicasAsync(2, Patience);
@@ -60,8 +83,12 @@ public class An_oddly_written_configuration : ClusterTest
         last.Start();
         await Cluster.WaitForReplicasAsync(2, Patience);
         await AssertOneWriterAtMostAsync();
-        Assert.All(Cluster.Nodes, node => Assert.DoesNotContain("%20 :", node.LastLog(10_000), StringComparison.Ordinal)); // no password
-        Assert.All(Cluster.Nodes, node => Assert.DoesNotContain(" line : PostgreSQL does not take", node.LastLog(10_000), StringComparison.Ordinal));
+        Assert.All(Cluster.Nodes, node =>
+            Assert.DoesNotContain("%20 :", node.LastLog(10_000), StringComparison.Ordinal)
+        ); // no password
+        Assert.All(Cluster.Nodes, node =>
+            Assert.DoesNotContain(" line : PostgreSQL does not take", node.LastLog(10_000), StringComparison.Ordinal)
+        );
     }
 
     /// <param name="restListen">Forms with the port left out; <paramref name="connect"/> serves both connect_address settings.</param>
@@ -73,30 +100,40 @@ public class An_oddly_written_configuration : ClusterTest
             ["listen"] = With(listen.Trim('\''), configuration.PostgresPort),
             ["connect_address"] = With(connect, configuration.PostgresPort),
             ["pg_ctl_timeout"] = "60",
-            ["pg_hba"] = "local all all trust\nhost replication \"repl user\" ::1/128 scram-sha-256\n\nhost replication \"repl user\" 127.0.0.1/32 scram-sha-256\n"
+            ["pg_hba"] =
+                "local all all trust\nhost replication \"repl user\" ::1/128 scram-sha-256\n\nhost replication \"repl user\" 127.0.0.1/32 scram-sha-256\n"
                 + "host all all ::1/128 scram-sha-256\r\nhost all all 127.0.0.1/32 scram-sha-256\n",
             ["authentication"] = new JsonObject { ["replication"] = new JsonObject { ["username"] = "repl user" } },
         };
-        node.WriteConfiguration(configuration with
-        {
-            Name = name,
-            SuperuserPassword = "super " + Nasty,
-            ReplicationPassword = "repl " + Nasty,
-            RewindPassword = "rewind " + Nasty,
-            MoreLocal = new JsonObject
+        node.WriteConfiguration(
+            configuration with
             {
-                ["restapi"] = new JsonObject
+                Name = name,
+                SuperuserPassword = "super " + Nasty,
+                ReplicationPassword = "repl " + Nasty,
+                RewindPassword = "rewind " + Nasty,
+                MoreLocal = new JsonObject
                 {
-                    ["listen"] = With(restListen, configuration.RestPort),
-                    ["connect_address"] = With(connect, configuration.RestPort),
+                    ["restapi"] = new JsonObject
+                    {
+                        ["listen"] = With(restListen, configuration.RestPort),
+                        ["connect_address"] = With(connect, configuration.RestPort),
+                    },
+                    ["postgresql"] = postgresql,
+                    ["tags"] = new JsonObject
+                    {
+                        ["failover_priority"] = "1",
+                        ["clonefrom"] = "true",
+                        ["nofailover"] = null,
+                        ["noloadbalance"] = "false",
+                    },
                 },
-                ["postgresql"] = postgresql,
-                ["tags"] = new JsonObject { ["failover_priority"] = "1", ["clonefrom"] = "true", ["nofailover"] = null, ["noloadbalance"] = "false" },
-            },
-        });
+            }
+        );
     }
 
-    private static string With(string form, int port) => string.Format(System.Globalization.CultureInfo.InvariantCulture, form, port);
+    private static string With(string form, int port) =>
+        string.Format(System.Globalization.CultureInfo.InvariantCulture, form, port);
 
     private async Task<string?> PublishedAsync(AgentProcess node) =>
         (string?)JsonNode.Parse((await Cluster.ReadStoreAsync($"members/{node.Name}"))!.Value)!["conn_url"];

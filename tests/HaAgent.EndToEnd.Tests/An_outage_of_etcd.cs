@@ -15,8 +15,7 @@ public class An_outage_of_etcd : ClusterTest
 
         var key = await Cluster.LeaderKeyAsync();
         await Cluster.Store.KillAllAsync();
-        await Eventually.HoldsAsync(
-            "the leader has tried to renew in vain", Soon, () => RenewalsInVain(leader) > 0);
+        await Eventually.HoldsAsync("the leader has tried to renew in vain", Soon, () => RenewalsInVain(leader) > 0);
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();
 
@@ -43,18 +42,23 @@ public class An_outage_of_etcd : ClusterTest
 
         await Cluster.Store.KillAllAsync();
         var outage = TimeProvider.System.GetTimestamp();
-        await Eventually.HoldsAsync(
-            "nobody is writable any more", Patience, async () => (await Cluster.WritableAsync()).Count == 0);
+        await Eventually.HoldsAsync("nobody is writable any more", Patience, async () =>
+            (await Cluster.WritableAsync()).Count == 0
+        );
         var writableFor = TimeProvider.System.GetElapsedTime(outage);
         Measured.Note("etcd gone until nobody is writable", writableFor, $"ttl = {options.TtlSeconds} s");
-        Assert.True(writableFor < TimeSpan.FromSeconds(options.TtlSeconds), $"writable for {writableFor} without a store");
+        Assert.True(
+            writableFor < TimeSpan.FromSeconds(options.TtlSeconds),
+            $"writable for {writableFor} without a store"
+        );
         Assert.InRange(RenewalsInVain(leader), 1, MostRenewalsInVain);
 
         // Nothing announces the end of a lease whose store is gone: the replicas would have to go by the clock alone, and must not.
         await Eventually.KeepsHoldingAsync(
             "nobody is writable without a store",
             TimeSpan.FromSeconds(options.TtlSeconds) - writableFor + TimeSpan.FromSeconds(3),
-            async () => (await Cluster.WritableAsync()).Count == 0);
+            async () => (await Cluster.WritableAsync()).Count == 0
+        );
 
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();
@@ -70,7 +74,8 @@ public class An_outage_of_etcd : ClusterTest
     private const int MostRenewalsInVain = 20;
 
     private static int RenewalsInVain(AgentProcess leader) =>
-        File.ReadLines(leader.LogFile).Count(line => line.Contains("did not confirm the leader lock", StringComparison.Ordinal));
+        File.ReadLines(leader.LogFile)
+            .Count(line => line.Contains("did not confirm the leader lock", StringComparison.Ordinal));
 
     [Fact]
     public async Task Member_after_member_disturbs_nobody()

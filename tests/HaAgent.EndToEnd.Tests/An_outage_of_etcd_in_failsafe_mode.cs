@@ -5,7 +5,11 @@ namespace HaAgent.EndToEnd.Tests;
 
 public class An_outage_of_etcd_in_failsafe_mode : ClusterTest
 {
-    private static readonly ClusterOptions Options = new() { EtcdMembers = 3, MoreDcs = new() { ["failsafe_mode"] = true } };
+    private static readonly ClusterOptions Options = new()
+    {
+        EtcdMembers = 3,
+        MoreDcs = new() { ["failsafe_mode"] = true },
+    };
 
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(Options.TtlSeconds);
 
@@ -16,31 +20,44 @@ public class An_outage_of_etcd_in_failsafe_mode : ClusterTest
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
         var postmaster = leader.PostmasterPid();
-        await Eventually.HoldsAsync("the leader has listed all members", Soon, async () => (await leader.Rest.GetAsync("/failsafe")) is { Code: 200, Json: var list }
-            && list.AsObject().Count == Cluster.Nodes.Count);
+        await Eventually.HoldsAsync("the leader has listed all members", Soon, async () =>
+            (await leader.Rest.GetAsync("/failsafe")) is { Code: 200, Json: var list }
+            && list.AsObject().Count == Cluster.Nodes.Count
+        );
 
         await Cluster.Store.KillAllAsync();
         var before = await leader.QueryAsync("SELECT pg_current_wal_insert_lsn()");
         var outage = TimeProvider.System.GetTimestamp();
-        await Eventually.KeepsHoldingAsync(
-            "the leader accepts writes without a store", 2.5 * Ttl, async () => (await Cluster.WritableAsync()).SequenceEqual([leader.Name]));
+        await Eventually.KeepsHoldingAsync("the leader accepts writes without a store", 2.5 * Ttl, async () =>
+            (await Cluster.WritableAsync()).SequenceEqual([leader.Name])
+        );
         await writer.NextAcknowledgementAsync(Soon);
         Assert.Equal(200, await leader.Rest.CheckAsync("/primary"));
         foreach (var replica in Cluster.Nodes.Where(node => node != leader))
         {
-            Assert.Equal("2", await replica.QueryAsync($"SELECT count(*) FROM pg_replication_slots WHERE restart_lsn > '{before}'"));
+            Assert.Equal(
+                "2",
+                await replica.QueryAsync($"SELECT count(*) FROM pg_replication_slots WHERE restart_lsn > '{before}'")
+            );
         }
 
         foreach (var node in Cluster.Nodes)
         {
-            Assert.Equal("true", (await node.Rest.GetAsync("/patroni")).Json["failsafe_mode_is_active"]?.ToJsonString());
+            Assert.Equal(
+                "true",
+                (await node.Rest.GetAsync("/patroni")).Json["failsafe_mode_is_active"]?.ToJsonString()
+            );
         }
 
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();
         await Cluster.Store.WaitForRenewalAsync(await Cluster.LeaderKeyAsync(), Patience);
         await writer.NextAcknowledgementAsync(Soon);
-        Measured.Note("longest pause of a client in failsafe mode", writer.LongestInterruption(outage).Length, $"ttl = {Ttl.TotalSeconds} s");
+        Measured.Note(
+            "longest pause of a client in failsafe mode",
+            writer.LongestInterruption(outage).Length,
+            $"ttl = {Ttl.TotalSeconds} s"
+        );
         Assert.Equal("", writer.Disturbance);
         Assert.Equal(postmaster, leader.PostmasterPid());
 
@@ -49,7 +66,9 @@ public class An_outage_of_etcd_in_failsafe_mode : ClusterTest
         await silent.KillAgentAsync();
         await Cluster.Store.KillAllAsync();
         outage = TimeProvider.System.GetTimestamp();
-        await Eventually.HoldsAsync("nobody is writable any more", Patience, async () => (await Cluster.WritableAsync()).Count == 0);
+        await Eventually.HoldsAsync("nobody is writable any more", Patience, async () =>
+            (await Cluster.WritableAsync()).Count == 0
+        );
         var writableFor = TimeProvider.System.GetElapsedTime(outage);
         Measured.Note("etcd and a member gone until nobody is writable", writableFor, $"ttl = {Ttl.TotalSeconds} s");
         Assert.True(writableFor < Ttl, $"writable for {writableFor} without a store and without a member's word");

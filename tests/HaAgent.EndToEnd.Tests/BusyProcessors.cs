@@ -24,8 +24,10 @@ internal sealed class BusyProcessors : IAsyncDisposable
     }
 
     private static ChildProcess Loop(string folder, int index) =>
-        ChildProcess.Start(new ChildProcessSpec("/bin/sh", ["-c", "while :; do :; done"])
-        {
-            LogFile = Path.Combine(folder, $"busy{index}.log"),
-        });
+        ChildProcess.Start(
+            new ChildProcessSpec("/bin/sh", ["-c", "while :; do :; done"])
+            {
+                LogFile = Path.Combine(folder, $"busy{index}.log"),
+            }
+        );
 }

@@ -13,7 +13,8 @@ public abstract class ClusterTest : IAsyncLifetime
     private readonly List<TestCluster> _clusters = [];
 
     /// <summary>The first one.</summary>
-    protected TestCluster Cluster => _clusters.FirstOrDefault() ?? throw new InvalidOperationException("The test has not started its cluster.");
+    protected TestCluster Cluster =>
+        _clusters.FirstOrDefault() ?? throw new InvalidOperationException("The test has not started its cluster.");
 
     /// <summary>A client pace at which an interruption is seen to a few milliseconds, and the machine is not kept busy.</summary>
     protected static TimeSpan Pace { get; } = TimeSpan.FromMilliseconds(2);
@@ -67,16 +68,27 @@ public abstract class ClusterTest : IAsyncLifetime
         {
             await using var connection = await node.ConnectAsync();
             var ledger = await writer.CompareAsync(connection);
-            Assert.True(ledger.Lost.Count == 0, $"{node.Name}: {ledger}, first lost: {string.Join(',', ledger.Lost.Take(5))}");
+            Assert.True(
+                ledger.Lost.Count == 0,
+                $"{node.Name}: {ledger}, first lost: {string.Join(',', ledger.Lost.Take(5))}"
+            );
         }
     }
 
     /// <summary>Waits until <c>haagentctl list</c> says this below its table.</summary>
-    protected Task ListSaysAsync(AgentProcess node, string trouble) => Eventually.HoldsAsync($"list says of {node.Name}: {trouble}", Patience, async () =>
-        (await Cluster.Ctl.RunAsync(["list"])).OrThrow().Out.Contains($" {node.Name}: {trouble}", StringComparison.Ordinal));
+    protected Task ListSaysAsync(AgentProcess node, string trouble) =>
+        Eventually.HoldsAsync($"list says of {node.Name}: {trouble}", Patience, async () =>
+            (await Cluster.Ctl.RunAsync(["list"]))
+                .OrThrow()
+                .Out.Contains($" {node.Name}: {trouble}", StringComparison.Ordinal)
+        );
 
     protected static async Task<string> MetricAsync(AgentProcess node, string name) =>
-        (await node.Rest.GetAsync("/metrics")).Body.Split('\n').Single(line => line.StartsWith($"{name}{{", StringComparison.Ordinal)).Split(' ')[^1];
+        (await node.Rest.GetAsync("/metrics"))
+            .Body.Split('\n')
+            .Single(line => line.StartsWith($"{name}{{", StringComparison.Ordinal))
+            .Split(' ')[^1];
 
-    protected async Task AssertWritableAsync(params string[] names) => Assert.Equal(names, await Cluster.WritableAsync());
+    protected async Task AssertWritableAsync(params string[] names) =>
+        Assert.Equal(names, await Cluster.WritableAsync());
 }

@@ -9,14 +9,22 @@ public class CommandsFromDcsTests : ClusterTest
     [Fact]
     public async Task KeepsCommandsAwayFromPostgres_WhenTheyAreForbiddenInTheDcs()
     {
-        var node = await StartAsync(new ClusterOptions
-        {
-            Nodes = 1,
-            MoreLocal = new() { ["haagent"] = new JsonObject { ["commands_from_dcs"] = false } },
-        });
+        var node = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                MoreLocal = new() { ["haagent"] = new JsonObject { ["commands_from_dcs"] = false } },
+            }
+        );
 
-        var edit = await Cluster.Ctl.RunAsync(
-            ["edit-config", "--force", "-p", "ssl_passphrase_command=echo hunter2", "-p", "work_mem=9MB"]);
+        var edit = await Cluster.Ctl.RunAsync([
+            "edit-config",
+            "--force",
+            "-p",
+            "ssl_passphrase_command=echo hunter2",
+            "-p",
+            "work_mem=9MB",
+        ]);
         Assert.Equal(1, edit.ExitCode);
         Assert.Contains("haagent.commands_from_dcs is false", edit.Err, StringComparison.Ordinal);
 
@@ -26,13 +34,16 @@ public class CommandsFromDcsTests : ClusterTest
         (parameters["ssl_passphrase_command"], parameters["work_mem"]) = ("echo hunter2", "9MB");
         await Cluster.Store.WriteAsync($"/service/{Cluster.Scope}/config", document.ToJsonString());
 
-        await Eventually.HoldsAsync(
-            "work_mem is applied", Patience, async () => await node.QueryAsync("SHOW work_mem") == "9MB");
+        await Eventually.HoldsAsync("work_mem is applied", Patience, async () =>
+            await node.QueryAsync("SHOW work_mem") == "9MB"
+        );
         Assert.Equal("", await node.QueryAsync("SHOW ssl_passphrase_command"));
         Assert.Contains("\"ssl_passphrase_command\": \"<masked>\"", (await node.Rest.GetAsync("/config")).Body);
 
-        await Eventually.HoldsAsync("the log names the ignored setting", Soon, () => File.ReadAllText(node.LogFile)
-            .Contains("ignoring postgresql.parameters.ssl_passphrase_command", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the log names the ignored setting", Soon, () =>
+            File.ReadAllText(node.LogFile)
+                .Contains("ignoring postgresql.parameters.ssl_passphrase_command", StringComparison.Ordinal)
+        );
         Assert.DoesNotContain("hunter2", await File.ReadAllTextAsync(node.LogFile));
     }
 }

@@ -17,7 +17,12 @@ public abstract class DataLossTest : ClusterTest
     /// <summary>Enough time for a lease to expire and for a node to rejoin afterwards.</summary>
     protected static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(120);
 
-    protected static readonly ClusterOptions TwoNodes = new() { Nodes = 2, LoopWaitSeconds = 1, TtlSeconds = 30 };
+    protected static readonly ClusterOptions TwoNodes = new()
+    {
+        Nodes = 2,
+        LoopWaitSeconds = 1,
+        TtlSeconds = 30,
+    };
 
     private const int WatchedCycles = 5;
 
@@ -35,14 +40,18 @@ public abstract class DataLossTest : ClusterTest
         return wasWritable;
     }
 
-    protected static Task WaitUntilAcceptingConnectionsAsync(AgentProcess node) => Eventually.HoldsAsync(
-        $"{node.Name} accepts connections", Patience, async () => await node.QueryAsync("SELECT 1") == "1");
+    protected static Task WaitUntilAcceptingConnectionsAsync(AgentProcess node) =>
+        Eventually.HoldsAsync($"{node.Name} accepts connections", Patience, async () =>
+            await node.QueryAsync("SELECT 1") == "1"
+        );
 
     /// <summary>The timeline of a primary.</summary>
-    protected static async Task<int> TimelineAsync(AgentProcess primary) => int.Parse(
-        (await primary.QueryAsync("SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"))!,
-        NumberStyles.AllowHexSpecifier,
-        CultureInfo.InvariantCulture);
+    protected static async Task<int> TimelineAsync(AgentProcess primary) =>
+        int.Parse(
+            (await primary.QueryAsync("SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"))!,
+            NumberStyles.AllowHexSpecifier,
+            CultureInfo.InvariantCulture
+        );
 
     protected static int CountLogLines(AgentProcess node, string text) =>
         File.ReadLines(node.LogFile).Count(line => line.Contains(text, StringComparison.Ordinal));
@@ -61,20 +70,21 @@ public abstract class DataLossTest : ClusterTest
         var seconds = WriterWitness.TimeWithTwoWriters(witness.Writes).TotalSeconds;
         var figures = string.Create(
             CultureInfo.InvariantCulture,
-            $"{acknowledged} rows acknowledged, {lost} lost, {seconds:0.0} s with two writable servers");
+            $"{acknowledged} rows acknowledged, {lost} lost, {seconds:0.0} s with two writable servers"
+        );
         TestContext.Current.TestOutputHelper?.WriteLine(figures);
         Measured.Note(TestContext.Current.Test!.TestDisplayName.Split('.', 4)[^1], figures, "0 lost, 0 s");
     }
 
     protected AgentProcess OtherThan(AgentProcess node) => Cluster.Nodes.Single(other => other != node);
 
-    protected Task WaitForSynchronousStandbyAsync(AgentProcess leader) => Eventually.HoldsAsync(
-        $"{leader.Name} has a synchronous standby, and /sync names it",
-        Patience,
-        async () => await Cluster.ReadStoreAsync("sync") is { } sync
+    protected Task WaitForSynchronousStandbyAsync(AgentProcess leader) =>
+        Eventually.HoldsAsync($"{leader.Name} has a synchronous standby, and /sync names it", Patience, async () =>
+            await Cluster.ReadStoreAsync("sync") is { } sync
             && JsonNode.Parse(sync.Value)?["sync_standby"]?.ToString() is { } named
-            && named == await leader.QueryAsync(
-                "SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'"));
+            && named
+                == await leader.QueryAsync("SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'")
+        );
 
     /// <summary>Waits until <c>/status</c> covers everything that the leader has written so far.</summary>
     protected async Task WaitUntilLsnIsPublishedAsync(AgentProcess leader)
@@ -83,7 +93,8 @@ public abstract class DataLossTest : ClusterTest
         var lsn = long.Parse(current!, CultureInfo.InvariantCulture);
         await Eventually.HoldsAsync($"/status has reached LSN {lsn}", Patience, async () =>
             await Cluster.ReadStoreAsync("status") is { } status
-            && (long?)JsonNode.Parse(status.Value)?["optime"] >= lsn);
+            && (long?)JsonNode.Parse(status.Value)?["optime"] >= lsn
+        );
     }
 
     /// <summary>

@@ -101,7 +101,8 @@ public class DcsRepairTests : DataLossTest
         foreach (var node in cluster.Nodes)
         {
             await Eventually.HoldsAsync($"{node.Name} has work_mem = {value}", Patience, async () =>
-                await node.QueryAsync("SHOW work_mem") == value);
+                await node.QueryAsync("SHOW work_mem") == value
+            );
         }
     }
 
@@ -121,7 +122,13 @@ public class DcsRepairTests : DataLossTest
         var source = remote.Configuration;
         var section = new JsonObject { ["host"] = source.Address, ["port"] = source.PostgresPort };
         var cluster = await PrepareAsync(
-            TwoNodes with { Scope = "west", Names = ["x", "y"], MoreDcs = new() { ["standby_cluster"] = section } });
+            TwoNodes with
+            {
+                Scope = "west",
+                Names = ["x", "y"],
+                MoreDcs = new() { ["standby_cluster"] = section },
+            }
+        );
         foreach (var node in cluster.Nodes)
         {
             node.Start();
@@ -132,11 +139,11 @@ public class DcsRepairTests : DataLossTest
         return cluster;
     }
 
-    private static Task WaitForStandbyLeaderAsync(TestCluster cluster) => Eventually.HoldsAsync(
-        $"{cluster.Scope} has a standby leader",
-        Patience,
-        async () => await cluster.ReadStoreAsync("leader") is { } key
-            && await cluster[key.Value].Rest.CheckAsync("/standby-leader") == 200);
+    private static Task WaitForStandbyLeaderAsync(TestCluster cluster) =>
+        Eventually.HoldsAsync($"{cluster.Scope} has a standby leader", Patience, async () =>
+            await cluster.ReadStoreAsync("leader") is { } key
+            && await cluster[key.Value].Rest.CheckAsync("/standby-leader") == 200
+        );
 
     private async Task<string?> ReadValueAsync(string key) => (await Cluster.ReadStoreAsync(key))?.Value;
 
@@ -148,7 +155,8 @@ public class DcsRepairTests : DataLossTest
             await ReadValueAsync("leader"),
             await ReadValueAsync("initialize"),
             WorkMem: (string?)config["postgresql"]?["parameters"]?["work_mem"],
-            SwitchPoints: string.Join(", ", history.Select(entry => $"timeline {entry![0]} until {entry[1]}")));
+            SwitchPoints: string.Join(", ", history.Select(entry => $"timeline {entry![0]} until {entry[1]}"))
+        );
     }
 
     /// <summary>What <c>/leader</c>, <c>/initialize</c>, <c>/config</c> and <c>/history</c> say.</summary>

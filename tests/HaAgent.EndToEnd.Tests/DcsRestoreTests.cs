@@ -40,7 +40,13 @@ public class DcsRestoreTests : DataLossTest
     private string SnapshotFile => Path.Combine(Cluster.Folder, "etcd.snapshot");
 
     private Task<AgentProcess> StartClusterAsync() =>
-        StartAsync(TwoNodes with { Nodes = 3, MoreDcs = new() { ["synchronous_mode"] = true } });
+        StartAsync(
+            TwoNodes with
+            {
+                Nodes = 3,
+                MoreDcs = new() { ["synchronous_mode"] = true },
+            }
+        );
 
     /// <returns>The new leader.</returns>
     private async Task<AgentProcess> SaveSnapshotAndFailOverAsync(AgentProcess former, WriterClient writer)

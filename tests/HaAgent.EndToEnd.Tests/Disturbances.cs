@@ -28,7 +28,11 @@ internal sealed class Disturbances : IAsyncDisposable
             await node.Hold.FillPoolAsync(ItemsInPool);
             await node.Hold.BlockLogAsync();
             all.ToPostgres(Signal.Stop);
-            all._clients = await HangingClients.ConnectAsync(node.Configuration.RestPort, idle: 0, dripping: SlowClients);
+            all._clients = await HangingClients.ConnectAsync(
+                node.Configuration.RestPort,
+                idle: 0,
+                dripping: SlowClients
+            );
             all._busy = BusyProcessors.Start(folder);
             return all;
         }

@@ -8,7 +8,13 @@ public class DivergedWalTests : ClusterTest
     [Fact]
     public async Task LoggedCommandShowsLostCommits_AfterAsynchronousFailover()
     {
-        var options = new ClusterOptions { Nodes = 2, LoopWaitSeconds = 1, Witness = false, WithSpace = true };
+        var options = new ClusterOptions
+        {
+            Nodes = 2,
+            LoopWaitSeconds = 1,
+            Witness = false,
+            WithSpace = true,
+        };
         var old = await StartAsync(options);
         var replica = Cluster.Nodes.Single(node => node != old);
         var kept = await old.QueryAsync("CREATE TABLE t AS SELECT 0 AS n; SELECT xmin::text FROM t");
@@ -32,7 +38,8 @@ public class DivergedWalTests : ClusterTest
         const string Marker = "Read it with: ";
         var line = Assert.Single(File.ReadLines(old.LogFile), line => line.Contains(Marker, StringComparison.Ordinal));
         var dump = await Command.RunAsync("/bin/sh", ["-c", line.Split(Marker)[1]], Soon, unprivileged: true);
-        var committed = dump.OrThrow().Out.Split('\n')
+        var committed = dump.OrThrow()
+            .Out.Split('\n')
             .Where(record => record.Contains("desc: COMMIT", StringComparison.Ordinal))
             .Select(record => record.Split("tx:")[1].Split(',')[0].Trim())
             .ToHashSet<string?>();

@@ -19,13 +19,15 @@ public class DuplicateApplicationNameTests : DataLossTest
 
         await using var impostor = StartPgReceivewal(primary, standby.Name);
         await Eventually.HoldsAsync("pg_receivewal streams", Patience, async () =>
-            await primary.QueryAsync("SELECT count(flush_lsn) FROM pg_stat_replication") == "2");
+            await primary.QueryAsync("SELECT count(flush_lsn) FROM pg_stat_replication") == "2"
+        );
         using (StoppedProcess.ReceiverOf(standby)) // so that it cannot reconnect
         {
             await primary.QueryAsync($"SELECT pg_terminate_backend({walsender})");
             var target = writer.Acknowledged.Count + Rows;
             await Eventually.HoldsAsync("the leader reports the client or acknowledges more rows", Patience, () =>
-                CountLogLines(primary, "application_name") > 0 || writer.Acknowledged.Count >= target);
+                CountLogLines(primary, "application_name") > 0 || writer.Acknowledged.Count >= target
+            );
             await TestCluster.WaitForCyclesAsync(primary, 3, Patience);
             Assert.False(impostor.HasExited, impostor.LastOutput());
             await Cluster.LoseHostAndLeaseAsync(primary);
@@ -48,12 +50,15 @@ public class DuplicateApplicationNameTests : DataLossTest
         var archive = TempFolder.CreateIn(Cluster.Folder, "archive");
 
         // Commits that waited for the real standby are released by the next status message, so send one every second.
-        return ChildProcess.Start(new ChildProcessSpec(
-            Path.Combine(server.BinFolder, "pg_receivewal"),
-            ["--synchronous", "--status-interval=1", "--directory", archive, "--dbname", conninfo])
-        {
-            LogFile = Path.Combine(Cluster.Folder, "pg_receivewal.log"),
-            Environment = new Dictionary<string, string?> { ["PGPASSWORD"] = server.ReplicationPassword },
-        });
+        return ChildProcess.Start(
+            new ChildProcessSpec(
+                Path.Combine(server.BinFolder, "pg_receivewal"),
+                ["--synchronous", "--status-interval=1", "--directory", archive, "--dbname", conninfo]
+            )
+            {
+                LogFile = Path.Combine(Cluster.Folder, "pg_receivewal.log"),
+                Environment = new Dictionary<string, string?> { ["PGPASSWORD"] = server.ReplicationPassword },
+            }
+        );
     }
 }

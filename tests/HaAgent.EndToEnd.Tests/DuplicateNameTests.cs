@@ -14,16 +14,18 @@ public class DuplicateNameTests : ClusterTest
         var copy = Cluster.Nodes.Single(node => node != leader);
         await using var writer = Cluster.StartWriter(Pace);
         await copy.LoseHostAsync();
-        copy.WriteConfiguration(copy.Configuration with
-        {
-            Name = leader.Name,
-            DataDirectory = Path.Combine(copy.Folder, "empty"),
-            MoreLocal = new JsonObject
+        copy.WriteConfiguration(
+            copy.Configuration with
             {
-                ["restapi"] = ConnectAddress(leader.Configuration.RestPort),
-                ["postgresql"] = ConnectAddress(leader.Configuration.PostgresPort),
-            },
-        });
+                Name = leader.Name,
+                DataDirectory = Path.Combine(copy.Folder, "empty"),
+                MoreLocal = new JsonObject
+                {
+                    ["restapi"] = ConnectAddress(leader.Configuration.RestPort),
+                    ["postgresql"] = ConnectAddress(leader.Configuration.PostgresPort),
+                },
+            }
+        );
 
         await AssertRefusedAsync(copy, leader);
 
@@ -47,10 +49,9 @@ public class DuplicateNameTests : ClusterTest
         var (postmaster, key) = (leader.PostmasterPid(), await Cluster.LeaderKeyAsync());
         await leader.KillAgentAsync();
         leader.Start();
-        await Eventually.HoldsAsync(
-            "the restarted agent has renewed the lock",
-            Patience,
-            async () => (await Cluster.LeaderKeyAsync()).Lease != key.Lease);
+        await Eventually.HoldsAsync("the restarted agent has renewed the lock", Patience, async () =>
+            (await Cluster.LeaderKeyAsync()).Lease != key.Lease
+        );
         Assert.Equal(postmaster, leader.PostmasterPid());
         await AssertNothingLostAsync(writer, leader);
         await AssertOneWriterAtMostAsync();
@@ -67,10 +68,9 @@ public class DuplicateNameTests : ClusterTest
 
         leader.Start();
 
-        await Eventually.HoldsAsync(
-            "the restarted agent has renewed the lock",
-            Patience,
-            async () => (await Cluster.LeaderKeyAsync()).Lease != key.Lease);
+        await Eventually.HoldsAsync("the restarted agent has renewed the lock", Patience, async () =>
+            (await Cluster.LeaderKeyAsync()).Lease != key.Lease
+        );
         Assert.Equal(postmaster, leader.PostmasterPid());
         await AssertOneWriterAtMostAsync();
     }
@@ -79,15 +79,23 @@ public class DuplicateNameTests : ClusterTest
     public async Task JoinsAfterLeaseEnds_WhenNothingShowsWhoseKeysTheyAre()
     {
         var unreachable = new JsonObject { ["restapi"] = ConnectAddress(port: 1) };
-        var node = await StartAsync(new ClusterOptions { Nodes = 1, TtlSeconds = 60, MoreLocal = unreachable });
+        var node = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                TtlSeconds = 60,
+                MoreLocal = unreachable,
+            }
+        );
         var key = await Cluster.LeaderKeyAsync();
         await node.LoseHostAsync();
         File.Delete(Directory.GetFiles(node.Configuration.RunFolder, "deadline-*").Single());
 
         node.Start();
 
-        await Eventually.HoldsAsync(
-            "the agent waits", Patience, () => node.LastLog().Contains("Leaving them alone", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the agent waits", Patience, () =>
+            node.LastLog().Contains("Leaving them alone", StringComparison.Ordinal)
+        );
         Assert.Equal(key, await Cluster.LeaderKeyAsync());
         await Cluster.Store.EndLeaseAsync(key);
         await Cluster.WaitForLeaderAsync(node, Patience);

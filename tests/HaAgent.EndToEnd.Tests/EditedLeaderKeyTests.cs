@@ -56,9 +56,8 @@ public class EditedLeaderKeyTests : DataLossTest
     private Task WriteLeaderKeyAsync(AgentProcess node) =>
         Cluster.Store.WriteAsync($"/service/{Cluster.Scope}/leader", node.Name);
 
-    private Task WaitUntilKeyHasALeaseAsync() => Eventually.HoldsAsync(
-        "a primary holds the leader key with a lease",
-        RecoveryTimeout,
-        async () => await Cluster.ReadStoreAsync("leader") is { Lease: not 0 } key
-            && await Cluster[key.Value].IsWritableAsync());
+    private Task WaitUntilKeyHasALeaseAsync() =>
+        Eventually.HoldsAsync("a primary holds the leader key with a lease", RecoveryTimeout, async () =>
+            await Cluster.ReadStoreAsync("leader") is { Lease: not 0 } key && await Cluster[key.Value].IsWritableAsync()
+        );
 }

@@ -12,9 +12,7 @@ internal sealed class HangingClients : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private Task _dripping = Task.CompletedTask;
 
-    private HangingClients()
-    {
-    }
+    private HangingClients() { }
 
     public static async Task<HangingClients> ConnectAsync(int port, int idle, int dripping)
     {
@@ -69,7 +67,10 @@ internal sealed class HangingClients : IAsyncDisposable
         catch (SocketException)
         {
             _sockets[index].Dispose();
-            _sockets[index] = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            _sockets[index] = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+            {
+                NoDelay = true,
+            };
             try
             {
                 await _sockets[index].ConnectAsync(new IPEndPoint(IPAddress.Loopback, port));

@@ -19,7 +19,14 @@ public class HardenedClusterTests : ClusterTest
         var certificates = TestCertificates.Create(folder.Path);
         await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
         await PrepareAsync(
-            new() { Nodes = 2, Store = etcd, Certificates = certificates, MoreLocal = Example(certificates) });
+            new()
+            {
+                Nodes = 2,
+                Store = etcd,
+                Certificates = certificates,
+                MoreLocal = Example(certificates),
+            }
+        );
         WriteCredentials(folder, Cluster.Nodes[0].Configuration);
         (await ShellAsync(etcd, certificates, $"cd {folder.Path}\n{DocumentedEtcdCommands()}")).OrThrow();
         var environment = new Dictionary<string, string?> { ["CREDENTIALS_DIRECTORY"] = folder.Path };
@@ -37,11 +44,18 @@ public class HardenedClusterTests : ClusterTest
         Assert.Contains("Successfully switched over", result.OrThrow().Out, StringComparison.Ordinal);
         await Cluster.WaitForLeaderAsync(next, Patience);
         await Cluster.WaitForReplicasAsync(1, Patience);
-        Assert.Equal("1", await next.QueryAsync(
-            "SELECT count(*)::text FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl"));
+        Assert.Equal(
+            "1",
+            await next.QueryAsync(
+                "SELECT count(*)::text FROM pg_stat_replication JOIN pg_stat_ssl USING (pid) WHERE ssl"
+            )
+        );
         await AssertOneWriterAtMostAsync();
         var foreign = await ShellAsync(
-            etcd, certificates, $"etcdctl --user batman:{EtcdPassword} put /service/batman2/leader x");
+            etcd,
+            certificates,
+            $"etcdctl --user batman:{EtcdPassword} put /service/batman2/leader x"
+        );
         Assert.Contains("permission denied", foreign.Err, StringComparison.Ordinal);
         Assert.All(Cluster.Nodes, node => Assert.DoesNotMatch("permission denied|secret", node.LastLog(10_000)));
     }
@@ -79,8 +93,11 @@ public class HardenedClusterTests : ClusterTest
     {
         (string Name, string Password)[] credentials =
         [
-            ("rest", RestClient.Password), ("etcd", EtcdPassword), ("etcd-root", "root-secret"),
-            ("superuser", node.SuperuserPassword), ("replication", node.ReplicationPassword),
+            ("rest", RestClient.Password),
+            ("etcd", EtcdPassword),
+            ("etcd-root", "root-secret"),
+            ("superuser", node.SuperuserPassword),
+            ("replication", node.ReplicationPassword),
             ("rewind", node.RewindPassword),
         ];
         foreach (var (name, password) in credentials)
@@ -94,19 +111,25 @@ public class HardenedClusterTests : ClusterTest
     }
 
     private static string DocumentedEtcdCommands() =>
-        ReadRepositoryFile("docs/security.md").Split("```").Single(block => block.StartsWith(
-            "sh\netcdctl", StringComparison.Ordinal))["sh\n".Length..];
+        ReadRepositoryFile("docs/security.md")
+            .Split("```")
+            .Single(block => block.StartsWith("sh\netcdctl", StringComparison.Ordinal))["sh\n".Length..];
 
     private static Task<CommandResult> ShellAsync(EtcdServers etcd, TestCertificates certificates, string script) =>
-        Command.RunAsync("sh", ["-ec", script], Patience, environment: new Dictionary<string, string?>
-        {
-            ["PATH"] = $"{Path.GetDirectoryName(InstalledPrograms.EtcdCtl)}:/usr/bin:/bin",
-            ["ETCDCTL_API"] = "3",
-            ["ETCDCTL_ENDPOINTS"] = etcd.Members[0].ClientUrl,
-            ["ETCDCTL_CACERT"] = certificates.Authority,
-            ["ETCDCTL_CERT"] = certificates.ClientCertificate,
-            ["ETCDCTL_KEY"] = certificates.ClientKey,
-        });
+        Command.RunAsync(
+            "sh",
+            ["-ec", script],
+            Patience,
+            environment: new Dictionary<string, string?>
+            {
+                ["PATH"] = $"{Path.GetDirectoryName(InstalledPrograms.EtcdCtl)}:/usr/bin:/bin",
+                ["ETCDCTL_API"] = "3",
+                ["ETCDCTL_ENDPOINTS"] = etcd.Members[0].ClientUrl,
+                ["ETCDCTL_CACERT"] = certificates.Authority,
+                ["ETCDCTL_CERT"] = certificates.ClientCertificate,
+                ["ETCDCTL_KEY"] = certificates.ClientKey,
+            }
+        );
 
     private static string ReadRepositoryFile(string path) =>
         File.ReadAllText(Path.Combine(AgentBinaries.RepositoryFolder!, path));

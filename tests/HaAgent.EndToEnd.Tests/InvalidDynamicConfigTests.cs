@@ -20,14 +20,25 @@ public class InvalidDynamicConfigTests : ClusterTest
     [Fact]
     public async Task KeepsLastGoodValues_WhenInvalidOnesAreWritten()
     {
-        var leader = await StartAsync(new() { Nodes = 2, LoopWaitSeconds = 1, MoreDcs = Parse(Parameters) });
+        var leader = await StartAsync(
+            new()
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                MoreDcs = Parse(Parameters),
+            }
+        );
         await Cluster.WaitForReplicasAsync(1, Patience);
         var leaderKey = await Cluster.LeaderKeyAsync();
         var good = (await Cluster.ReadStoreAsync("config"))!.Value;
 
         await AssertRefusedAsync(leader, "ttl", "99999999", """{"ttl": 99999999}""");
         await AssertRefusedAsync(
-            leader, "postgresql.parameters.work_mem", "banana", """{"postgresql":{"parameters":{"work_mem":"x"}}}""");
+            leader,
+            "postgresql.parameters.work_mem",
+            "banana",
+            """{"postgresql":{"parameters":{"work_mem":"x"}}}"""
+        );
         Assert.Equal(good, (await Cluster.ReadStoreAsync("config"))!.Value);
 
         await StoreAsync(good, """{"ttl": 99999999, "postgresql": {"parameters": ["work_mem=1MB"]}}""");
@@ -94,7 +105,8 @@ public class InvalidDynamicConfigTests : ClusterTest
         {
             await Eventually.HoldsAsync($"{node.Name} counts {keys.Length} invalid settings", Patience, async () =>
                 await node.Rest.CheckAsync("/health") == 200
-                && await MetricAsync(node, "haagent_invalid_settings") == $"{keys.Length}");
+                && await MetricAsync(node, "haagent_invalid_settings") == $"{keys.Length}"
+            );
         }
 
         await Cluster.WaitForCyclesAsync(2, Patience);
@@ -116,7 +128,8 @@ public class InvalidDynamicConfigTests : ClusterTest
         foreach (var node in Cluster.Nodes)
         {
             await Eventually.HoldsAsync($"{node.Name} has {expected}", Soon, async () =>
-                await node.QueryAsync(ShowParameters) == expected);
+                await node.QueryAsync(ShowParameters) == expected
+            );
         }
     }
 

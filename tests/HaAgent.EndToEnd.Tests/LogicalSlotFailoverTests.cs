@@ -53,11 +53,13 @@ public class LogicalSlotFailoverTests : ClusterTest
         File.Delete(Path.Combine(second.DataDirectory, "pg_wal", await SegmentOfSlotAsync(first))); // as under Patroni
 
         // The copy is due to be advanced as soon as the replica is back.
-        await first.QueryAsync($"""
+        await first.QueryAsync(
+            $"""
             SELECT pg_replication_slot_advance(
                        slot_name, ('0/' || to_hex((confirmed_flush_lsn - '0/0')::int + 1))::pg_lsn)::text
               FROM pg_replication_slots WHERE slot_name = '{Slot}'
-            """);
+            """
+        );
         second.Start();
         await WaitForUsableCopyAsync(second);
         await SwitchOverAsync(second);
@@ -104,10 +106,12 @@ public class LogicalSlotFailoverTests : ClusterTest
         await WaitForUsableCopyAsync(second);
         await DeleteWalOfSlotAsync(first);
         var third = Cluster["c"];
-        third.WriteConfiguration(third.Configuration with
-        {
-            MoreLocal = new() { ["tags"] = new JsonObject { ["failover_priority"] = 9 } },
-        });
+        third.WriteConfiguration(
+            third.Configuration with
+            {
+                MoreLocal = new() { ["tags"] = new JsonObject { ["failover_priority"] = 9 } },
+            }
+        );
         third.Start();
         await Cluster.WaitForReplicasAsync(2, Patience);
 
@@ -124,34 +128,43 @@ public class LogicalSlotFailoverTests : ClusterTest
         File.Delete(Path.Combine(primary.DataDirectory, "pg_wal", await SegmentOfSlotAsync(primary)));
     }
 
-    private static async Task<string> SegmentOfSlotAsync(AgentProcess primary) => (await primary.QueryAsync(
-        $"SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = '{Slot}'"))!;
+    private static async Task<string> SegmentOfSlotAsync(AgentProcess primary) =>
+        (
+            await primary.QueryAsync(
+                $"SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = '{Slot}'"
+            )
+        )!;
 
-    private static async Task<bool> HasSlotAsync(AgentProcess node) => await node.QueryAsync(
-        $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}' AND confirmed_flush_lsn IS NOT NULL")
-        == "1";
+    private static async Task<bool> HasSlotAsync(AgentProcess node) =>
+        await node.QueryAsync(
+            $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}' AND confirmed_flush_lsn IS NOT NULL"
+        ) == "1";
 
     /// <returns>The primary a, and b, which has not been started.</returns>
     private async Task<(AgentProcess First, AgentProcess Second)> StartWithUnreadRowsAsync(int nodes = 2)
     {
-        await PrepareAsync(new()
-        {
-            Nodes = nodes,
-            Witness = false,
-            LoopWaitSeconds = 1,
-            MoreDcs = new() { ["postgresql"] = JsonNode.Parse("""{"parameters": {"wal_level": "logical"}}""") },
-        });
+        await PrepareAsync(
+            new()
+            {
+                Nodes = nodes,
+                Witness = false,
+                LoopWaitSeconds = 1,
+                MoreDcs = new() { ["postgresql"] = JsonNode.Parse("""{"parameters": {"wal_level": "logical"}}""") },
+            }
+        );
         var first = Cluster["a"];
         first.Start();
         await Cluster.WaitForLeaderAsync(first, Patience);
         await first.QueryAsync("CREATE TABLE t (i int); CREATE PUBLICATION p FOR TABLE t");
-        var patched = await first.Rest.PatchConfigAsync(new()
-        {
-            ["slots"] = new JsonObject
+        var patched = await first.Rest.PatchConfigAsync(
+            new()
             {
-                [Slot] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
-            },
-        });
+                ["slots"] = new JsonObject
+                {
+                    [Slot] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
+                },
+            }
+        );
         Assert.True(patched.Code == 200, patched.Body);
         await Eventually.HoldsAsync("a has the slot", Patience, () => HasSlotAsync(first));
         await first.QueryAsync("INSERT INTO t SELECT generate_series(1, 100)");
@@ -175,7 +188,8 @@ public class LogicalSlotFailoverTests : ClusterTest
         Assert.True(scheduled.Code == 202, scheduled.Body);
         await Eventually.HoldsAsync("the leader refuses the scheduled switchover", Patience, async () =>
             leader.LastLog(int.MaxValue).Contains("rule P71", StringComparison.Ordinal)
-            && (await Cluster.ReadStoreAsync("failover"))?.Value == "{}");
+            && (await Cluster.ReadStoreAsync("failover"))?.Value == "{}"
+        );
         await AssertWritableAsync("a");
     }
 
@@ -186,11 +200,13 @@ public class LogicalSlotFailoverTests : ClusterTest
         await Cluster.WaitForLeaderAsync(candidate, Patience);
     }
 
-    private Task WaitForUsableCopyAsync(AgentProcess replica) => Eventually.HoldsAsync(
-        $"{replica.Name} publishes a usable copy of the slot",
-        Patience,
-        async () => JsonNode.Parse((await Cluster.ReadStoreAsync($"members/{replica.Name}"))?.Value ?? "{}")!
-            ["haagent"]?["logical_slots"] is JsonArray { Count: 1 });
+    private Task WaitForUsableCopyAsync(AgentProcess replica) =>
+        Eventually.HoldsAsync($"{replica.Name} publishes a usable copy of the slot", Patience, async () =>
+            JsonNode
+                .Parse((await Cluster.ReadStoreAsync($"members/{replica.Name}"))?.Value ?? "{}")!["haagent"]
+                ?["logical_slots"]
+                is JsonArray { Count: 1 }
+        );
 
     private async Task<string> ListAsync() => (await Cluster.Ctl.RunAsync(["list"])).OrThrow().Out;
 }

@@ -25,9 +25,15 @@ public class Losing_the_primarys_host : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         var gap = writer.LongestInterruption();
         Measured.Note(
-            $"host lost, ttl {options.TtlSeconds}, until the next row", gap.Length, $"ttl + 2 s = {options.TtlSeconds + 2} s");
+            $"host lost, ttl {options.TtlSeconds}, until the next row",
+            gap.Length,
+            $"ttl + 2 s = {options.TtlSeconds + 2} s"
+        );
         var waited = Clock.GetElapsedTime(lost, gap.Start) + gap.Length;
-        Assert.True(waited >= leaseLeft, $"a row was written {waited} after the loss, but the lease had {leaseLeft} left");
+        Assert.True(
+            waited >= leaseLeft,
+            $"a row was written {waited} after the loss, but the lease had {leaseLeft} left"
+        );
 
         // The host comes back: its agent finds the old data and joins as a replica.
         old.Start();
@@ -54,7 +60,8 @@ public class Losing_the_primarys_host : ClusterTest
         Measured.Note(
             $"host lost with etcd's leader, ttl {options.TtlSeconds}, until the next row",
             writer.LongestInterruption().Length,
-            $"ttl + 5 s = {options.TtlSeconds + 5} s");
+            $"ttl + 5 s = {options.TtlSeconds + 5} s"
+        );
         await AssertWritableAsync(successor.Name);
         await AssertNothingLostAsync(writer, Cluster.Nodes.Where(n => n != old));
         await AssertOneWriterAtMostAsync();

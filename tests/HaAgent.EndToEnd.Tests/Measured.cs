@@ -8,7 +8,8 @@ internal static class Measured
 {
     private static readonly Lock Gate = new();
 
-    private static readonly string Folder = Environment.GetEnvironmentVariable("HAAGENT_TEST_LOGS") is { Length: > 0 } named
+    private static readonly string Folder = Environment.GetEnvironmentVariable("HAAGENT_TEST_LOGS")
+        is { Length: > 0 } named
         ? named
         : Path.Combine(AppContext.BaseDirectory, "logs");
 
@@ -16,7 +17,8 @@ internal static class Measured
     public static void Note(string what, TimeSpan value, string limit) =>
         Note(what, string.Create(CultureInfo.InvariantCulture, $"{value.TotalSeconds:0.000} s"), limit);
 
-    public static void Note(string what, string value, string limit) => Append("measured.txt", $"{what}: {value} (limit: {limit})");
+    public static void Note(string what, string value, string limit) =>
+        Append("measured.txt", $"{what}: {value} (limit: {limit})");
 
     public static void Append(string file, string line)
     {

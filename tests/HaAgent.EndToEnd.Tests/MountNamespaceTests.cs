@@ -37,16 +37,20 @@ public class MountNamespaceTests : ClusterTest
         await AssertOneWriterAtMostAsync();
 
         Task WaitUntilReplicaAsync() => Eventually.HoldsAsync("the replica streams", Patience, async () =>
-        {
-            Assert.Equal(postmaster, leader.PostmasterPid());
-            return (await Cluster.StreamingAsync()).Contains(replica.Name);
-        });
+            {
+                Assert.Equal(postmaster, leader.PostmasterPid());
+                return (await Cluster.StreamingAsync()).Contains(replica.Name);
+            });
     }
 
     private static string[] WithBindMount(string source, string target) =>
         ["unshare", "-m", "sh", "-c", """mount --bind "$0" "$1" && shift && exec "$@" """, source, target];
 
-    private static int GuardOf(AgentProcess node) => LinuxProcesses.All()
-        .Single(process => process.Title.Contains($" guard {node.Configuration.RunFolder}/", StringComparison.Ordinal))
-        .Pid;
+    private static int GuardOf(AgentProcess node) =>
+        LinuxProcesses
+            .All()
+            .Single(process =>
+                process.Title.Contains($" guard {node.Configuration.RunFolder}/", StringComparison.Ordinal)
+            )
+            .Pid;
 }

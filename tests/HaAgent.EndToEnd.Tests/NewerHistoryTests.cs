@@ -46,7 +46,8 @@ public class NewerHistoryTests : DataLossTest
         newer.Start();
         await Eventually.HoldsAsync($"{newer.Name} is reported or follows the leader", RecoveryTimeout, async () =>
             (await Cluster.StreamingAsync()).Contains(newer.Name)
-            || (await ListAsync()).Contains(Newer, StringComparison.Ordinal));
+            || (await ListAsync()).Contains(Newer, StringComparison.Ordinal)
+        );
         var wasWritable = await BecomesWritableAsync(newer);
 
         var lost = writer.Acknowledged.Select(row => row.Id).Except(await ReadRowsFromDiskAsync(newer)).Count();
@@ -60,7 +61,8 @@ public class NewerHistoryTests : DataLossTest
         await TestCluster.WaitUntilCaughtUpAsync(stale, [newer], Patience);
         Assert.Equal("0", await newer.QueryAsync($"SELECT count(*) FROM {WriterClient.Table}"));
         await Eventually.HoldsAsync("list no longer reports the node", Soon, async () =>
-            !(await ListAsync()).Contains(Newer, StringComparison.Ordinal));
+            !(await ListAsync()).Contains(Newer, StringComparison.Ordinal)
+        );
     }
 
     /// <summary>Starts the only running node, and forces a failover to it if it does not lead by itself.</summary>
@@ -91,7 +93,8 @@ public class NewerHistoryTests : DataLossTest
             ["--single", "-F", "-D", copy.DataDirectory, "-c", "exit_on_error=on", "postgres"],
             Patience,
             input: $"COPY {WriterClient.Table} TO '{rows}'\n",
-            unprivileged: true);
+            unprivileged: true
+        );
         result.OrThrow();
         return [.. File.ReadLines(rows).Select(line => long.Parse(line, CultureInfo.InvariantCulture))];
     }

@@ -58,7 +58,10 @@ public class Operator_scripts : ClusterTest
         Write(first, ".refuse", "pre_promote");
         await SwitchOverAsync(second, first);
         await HasHeardAsync(first, "pre_promote");
-        foreach (var news in (string[])["before_stop", "on_stop primary", "on_role_change replica", "pre_promote", "on_role_change primary"])
+        foreach (
+            var news in (string[])
+                ["before_stop", "on_stop primary", "on_role_change replica", "pre_promote", "on_role_change primary"]
+        )
         {
             await HasHeardAsync(second, news);
         }
@@ -87,28 +90,31 @@ public class Operator_scripts : ClusterTest
     private static void Install(AgentProcess node)
     {
         Write(node, "", Script);
-        node.WriteConfiguration(node.Configuration with
-        {
-            MoreLocal = new JsonObject
+        node.WriteConfiguration(
+            node.Configuration with
             {
-                ["postgresql"] = new JsonObject
+                MoreLocal = new JsonObject
                 {
-                    ["pre_promote"] = $"/bin/sh '{ScriptOf(node)}' pre_promote",
-                    ["before_stop"] = $"/bin/sh '{ScriptOf(node)}' before_stop",
-                    ["callbacks"] = new JsonObject(Kinds.Select(kind => KeyValuePair.Create(kind, (JsonNode?)$"/bin/sh '{ScriptOf(node)}'"))),
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["pre_promote"] = $"/bin/sh '{ScriptOf(node)}' pre_promote",
+                        ["before_stop"] = $"/bin/sh '{ScriptOf(node)}' before_stop",
+                        ["callbacks"] = new JsonObject(
+                            Kinds.Select(kind => KeyValuePair.Create(kind, (JsonNode?)$"/bin/sh '{ScriptOf(node)}'"))
+                        ),
+                    },
+                    ["haagent"] = new JsonObject { ["script_timeout"] = 3 },
                 },
-                ["haagent"] = new JsonObject { ["script_timeout"] = 3 },
-            },
-        });
+            }
+        );
     }
 
     /// <summary>Waits for this news, and demands that nothing else came before it since the last, reloads aside.</summary>
     private async Task HasHeardAsync(AgentProcess node, string news)
     {
-        var heard = await Eventually.YieldsAsync(
-            $"{node.Name} has told its script: {news}",
-            Patience,
-            () => Task.FromResult(Heard(node) is var lines && lines.Contains(news) ? lines : null));
+        var heard = await Eventually.YieldsAsync($"{node.Name} has told its script: {news}", Patience, () =>
+            Task.FromResult(Heard(node) is var lines && lines.Contains(news) ? lines : null)
+        );
         var at = heard.IndexOf(news);
         Assert.All(heard.Take(at), IsReload);
         _read[node] = _read.GetValueOrDefault(node) + at + 1;
@@ -117,7 +123,8 @@ public class Operator_scripts : ClusterTest
     private static void IsReload(string line) => Assert.StartsWith("on_reload", line, StringComparison.Ordinal);
 
     /// <summary>What came since the last.</summary>
-    private List<string> Heard(AgentProcess node) => File.Exists(ScriptOf(node) + ".log")
-        ? [.. File.ReadAllLines(ScriptOf(node) + ".log").Skip(_read.GetValueOrDefault(node))]
-        : [];
+    private List<string> Heard(AgentProcess node) =>
+        File.Exists(ScriptOf(node) + ".log")
+            ? [.. File.ReadAllLines(ScriptOf(node) + ".log").Skip(_read.GetValueOrDefault(node))]
+            : [];
 }

@@ -13,18 +13,36 @@ public class Parameters_of_a_cluster : ClusterTest
         await Cluster.WaitForReplicasAsync(1, Patience);
         var replica = Cluster.Nodes.Single(node => node != primary);
 
-        await ChangeAsync(primary, new() { ["max_connections"] = 60, ["work_mem"] = "9MB", ["timezone"] = "Mars" });
+        await ChangeAsync(
+            primary,
+            new()
+            {
+                ["max_connections"] = 60,
+                ["work_mem"] = "9MB",
+                ["timezone"] = "Mars",
+            }
+        );
         const string Waiting = """{"max_connections":{"old_value":"100","new_value":"60"}}""";
         foreach (var node in Cluster.Nodes)
         {
             await AwaitReasonAsync(node, Waiting);
-            await Eventually.HoldsAsync("what needs no restart is in force", Soon, async () => await node.QueryAsync("SHOW work_mem") == "9MB");
+            await Eventually.HoldsAsync("what needs no restart is in force", Soon, async () =>
+                await node.QueryAsync("SHOW work_mem") == "9MB"
+            );
             await Eventually.HoldsAsync($"the store says so of {node.Name}", Soon, async () =>
-                (await Cluster.ReadStoreAsync($"members/{node.Name}"))?.Value.Contains($"\"pending_restart_reason\":{Waiting}", StringComparison.Ordinal) == true);
+                (await Cluster.ReadStoreAsync($"members/{node.Name}"))?.Value.Contains(
+                    $"\"pending_restart_reason\":{Waiting}",
+                    StringComparison.Ordinal
+                ) == true
+            );
         }
 
         Assert.Equal(2, (await primary.Rest.GetAsync("/cluster")).Body.Split("pending_restart_reason").Length - 1);
-        Assert.Contains("max_connections: 100->60", (await Cluster.Ctl.RunAsync(["list"])).Out, StringComparison.Ordinal);
+        Assert.Contains(
+            "max_connections: 100->60",
+            (await Cluster.Ctl.RunAsync(["list"])).Out,
+            StringComparison.Ordinal
+        );
 
         // Lower limits: a standby has to wait for its primary.
         await RestartAsync(replica);
@@ -43,7 +61,8 @@ public class Parameters_of_a_cluster : ClusterTest
         await AwaitReasonAsync(primary, """{"max_connections":{"old_value":"60","new_value":"150"}}""");
         await RestartAsync(primary);
         await Eventually.HoldsAsync("the replica has grown with its primary", Patience, async () =>
-            await replica.QueryAsync("SHOW max_connections") == "150");
+            await replica.QueryAsync("SHOW max_connections") == "150"
+        );
         await Cluster.WaitForReplicasAsync(1, Patience);
         await AwaitReasonAsync(replica, null);
 
@@ -52,12 +71,20 @@ public class Parameters_of_a_cluster : ClusterTest
         await replica.KillAgentAsync();
         replica.Start();
         await Eventually.HoldsAsync("the server was told", Patience, async () =>
-            await replica.QueryAsync("SELECT pg_conf_load_time()::text") is { } now && now != told);
+            await replica.QueryAsync("SELECT pg_conf_load_time()::text") is { } now && now != told
+        );
         await AssertOneWriterAtMostAsync();
     }
 
-    private static async Task ChangeAsync(AgentProcess node, JsonObject parameters) => Assert.Equal(
-        200, (await node.Rest.PatchConfigAsync(new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } })).Code);
+    private static async Task ChangeAsync(AgentProcess node, JsonObject parameters) =>
+        Assert.Equal(
+            200,
+            (
+                await node.Rest.PatchConfigAsync(
+                    new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } }
+                )
+            ).Code
+        );
 
     private static async Task RestartAsync(AgentProcess node)
     {
@@ -65,8 +92,8 @@ public class Parameters_of_a_cluster : ClusterTest
         Assert.Equal((200, "restarted successfully"), (answer.Code, answer.Body));
     }
 
-    private static Task AwaitReasonAsync(AgentProcess node, string? reason) => Eventually.HoldsAsync(
-        $"{node.Name} waits for {reason ?? "nothing"}",
-        Soon,
-        async () => await node.Rest.StatusAsync() is { } status && status["pending_restart_reason"]?.ToJsonString() == reason);
+    private static Task AwaitReasonAsync(AgentProcess node, string? reason) =>
+        Eventually.HoldsAsync($"{node.Name} waits for {reason ?? "nothing"}", Soon, async () =>
+            await node.Rest.StatusAsync() is { } status && status["pending_restart_reason"]?.ToJsonString() == reason
+        );
 }

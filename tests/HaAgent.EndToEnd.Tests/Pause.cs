@@ -21,8 +21,9 @@ public class Pause : ClusterTest
         // The operator stops the primary: nobody may start it, and nobody may take its place.
         await leader.PgCtlAsync("stop", "--mode=fast");
         var rows = writer.Acknowledged.Count;
-        await Eventually.HoldsAsync(
-            "the agent gives the key away, for its server does not run", Soon, async () => await Cluster.ReadStoreAsync("leader") is null);
+        await Eventually.HoldsAsync("the agent gives the key away, for its server does not run", Soon, async () =>
+            await Cluster.ReadStoreAsync("leader") is null
+        );
         await Cluster.WaitForCyclesAsync(3, Patience);
         Assert.Empty(await Cluster.WritableAsync());
         Assert.Null(leader.PostmasterPid());
@@ -54,8 +55,9 @@ public class Pause : ClusterTest
         await Cluster.Store.KillAllAsync();
         foreach (var replica in Cluster.Nodes.Where(n => n != leader))
         {
-            await Eventually.HoldsAsync(
-                $"{replica.Name} knows that the store is gone", Patience, async () => await replica.ReasonAsync() == "PAUSE: DCS is not accessible");
+            await Eventually.HoldsAsync($"{replica.Name} knows that the store is gone", Patience, async () =>
+                await replica.ReasonAsync() == "PAUSE: DCS is not accessible"
+            );
         }
 
         await writer.NextAcknowledgementAsync(Soon);
@@ -99,7 +101,8 @@ public class Pause : ClusterTest
 
         await CtlAsync("resume", "--wait");
         await Eventually.HoldsAsync("list reports the newer timeline", Patience, async () =>
-            (await CtlAsync("list")).Out.Contains("newer than the leader", StringComparison.Ordinal));
+            (await CtlAsync("list")).Out.Contains("newer than the leader", StringComparison.Ordinal)
+        );
         Assert.Equal("1", await promoted.QueryAsync($"SELECT count(*) FROM {WriterClient.Table} WHERE id = 3"));
         await CtlAsync("reinit", Cluster.Scope, promoted.Name, "--force");
         await Cluster.WaitForReplicasAsync(2, Patience);
@@ -109,7 +112,10 @@ public class Pause : ClusterTest
         await TestCluster.WaitUntilCaughtUpAsync(leader, [promoted, other], Soon);
         foreach (var node in Cluster.Nodes)
         {
-            Assert.Equal("1,2", await node.QueryAsync($"SELECT string_agg(id::text, ',' ORDER BY id) FROM {WriterClient.Table}"));
+            Assert.Equal(
+                "1,2",
+                await node.QueryAsync($"SELECT string_agg(id::text, ',' ORDER BY id) FROM {WriterClient.Table}")
+            );
         }
     }
 

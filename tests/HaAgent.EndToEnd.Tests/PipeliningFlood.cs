@@ -8,8 +8,9 @@ namespace HaAgent.EndToEnd.Tests;
 /// <remarks>One thread drives all sockets, so that the flood does not delay the test's own thread pool.</remarks>
 internal sealed class PipeliningFlood : IAsyncDisposable
 {
-    private static readonly byte[] Requests =
-        Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n", 1000)));
+    private static readonly byte[] Requests = Encoding.ASCII.GetBytes(
+        string.Concat(Enumerable.Repeat("GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n", 1000))
+    );
 
     private readonly IPEndPoint _server;
     private readonly int _addresses;
@@ -27,7 +28,11 @@ internal sealed class PipeliningFlood : IAsyncDisposable
         _offsets = new int[connections];
         _sockets = [.. Enumerable.Range(0, connections).Select(Connect)];
         _running = Task.Factory.StartNew(
-            Run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            Run,
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
     }
 
     public int Connects => Volatile.Read(ref _connects);

@@ -15,29 +15,42 @@ public sealed class Programs_that_make_data_directories : ClusterTest
         using var folder = TempFolder.Create("programs");
         var backup = folder.File("backup");
         await InBackupAsync("initdb", ["--pgdata", backup, "--no-sync", "--username=postgres"]);
-        await InBackupAsync("postgres", ["--single", "-D", backup, "postgres"], "CREATE TABLE goods AS SELECT 'precious'::text AS what\n");
+        await InBackupAsync(
+            "postgres",
+            ["--single", "-D", backup, "postgres"],
+            "CREATE TABLE goods AS SELECT 'precious'::text AS what\n"
+        );
 
-        var leader = await StartAsync(new ClusterOptions
-        {
-            Nodes = 2,
-            MoreLocal = new()
+        var leader = await StartAsync(
+            new ClusterOptions
             {
-                ["bootstrap"] = new JsonObject
+                Nodes = 2,
+                MoreLocal = new()
                 {
-                    ["method"] = "restore",
-                    ["restore"] = new JsonObject
+                    ["bootstrap"] = new JsonObject
                     {
-                        ["command"] = Program(folder, "restore", $"""cp -a {ShellText.Quote(backup)}/. "$to" """),
-                        ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" }, // so it ends with the WAL that is there
+                        ["method"] = "restore",
+                        ["restore"] = new JsonObject
+                        {
+                            ["command"] = Program(folder, "restore", $"""cp -a {ShellText.Quote(backup)}/. "$to" """),
+                            ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" }, // so it ends with the WAL that is there
+                        },
+                    },
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["create_replica_methods"] = new JsonArray("missing", "copy"),
+                        ["copy"] = new JsonObject
+                        {
+                            ["command"] = Program(
+                                folder,
+                                "copy",
+                                """pg_basebackup --pgdata="$to" --dbname="$from" --no-password --checkpoint=fast"""
+                            ),
+                        },
                     },
                 },
-                ["postgresql"] = new JsonObject
-                {
-                    ["create_replica_methods"] = new JsonArray("missing", "copy"),
-                    ["copy"] = new JsonObject { ["command"] = Program(folder, "copy", """pg_basebackup --pgdata="$to" --dbname="$from" --no-password --checkpoint=fast""") },
-                },
-            },
-        });
+            }
+        );
         var replica = Cluster.Nodes.Single(node => node != leader);
         await Cluster.WaitUntilStreamingAsync(replica, Patience);
 
@@ -55,9 +68,16 @@ public sealed class Programs_that_make_data_directories : ClusterTest
     [Fact]
     public async Task That_fail_leave_the_cluster_to_another_node_whose_replica_is_copied_in_its_place()
     {
-        await PrepareAsync(new ClusterOptions { MoreLocal = new() { ["tags"] = new JsonObject { ["clonefrom"] = true } } });
+        await PrepareAsync(
+            new ClusterOptions { MoreLocal = new() { ["tags"] = new JsonObject { ["clonefrom"] = true } } }
+        );
         var (a, b, c) = (Cluster["a"], Cluster["b"], Cluster["c"]);
-        a.WriteConfiguration(a.Configuration with { MoreLocal = new() { ["bootstrap"] = new JsonObject { ["post_init"] = "/bin/false" } } });
+        a.WriteConfiguration(
+            a.Configuration with
+            {
+                MoreLocal = new() { ["bootstrap"] = new JsonObject { ["post_init"] = "/bin/false" } },
+            }
+        );
         a.Start();
         await Eventually.HoldsAsync("a has given up", Patience, () => !a.IsRunning);
         Assert.Contains("/bin/false", await File.ReadAllTextAsync(a.LogFile), StringComparison.Ordinal);
@@ -68,7 +88,8 @@ public sealed class Programs_that_make_data_directories : ClusterTest
         await Cluster.WaitForLeaderAsync(b, Patience);
         c.Start();
         await Eventually.HoldsAsync("c has told the others that it streams", Patience, async () =>
-            (await Cluster.ReadStoreAsync("members/c"))?.Value.Contains("streaming", StringComparison.Ordinal) == true);
+            (await Cluster.ReadStoreAsync("members/c"))?.Value.Contains("streaming", StringComparison.Ordinal) == true
+        );
         await File.WriteAllTextAsync(Path.Combine(c.DataDirectory, "from c"), "");
         a.Start();
 
@@ -80,36 +101,64 @@ public sealed class Programs_that_make_data_directories : ClusterTest
     public async Task Show_how_much_they_have_copied()
     {
         using var folder = TempFolder.Create("programs");
-        var slow = Program(folder, "slow", """mkdir -p "$to"; head -c 7000000 /dev/zero >"$to/part"; exec tail -f /dev/null""");
-        await PrepareAsync(new ClusterOptions
-        {
-            Nodes = 2,
-            LoopWaitSeconds = 1,
-            MoreLocal = new() { ["postgresql"] = new JsonObject { ["create_replica_methods"] = new JsonArray("slow"), ["slow"] = new JsonObject { ["command"] = slow } } },
-        });
+        var slow = Program(
+            folder,
+            "slow",
+            """mkdir -p "$to"; head -c 7000000 /dev/zero >"$to/part"; exec tail -f /dev/null"""
+        );
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                MoreLocal = new()
+                {
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["create_replica_methods"] = new JsonArray("slow"),
+                        ["slow"] = new JsonObject { ["command"] = slow },
+                    },
+                },
+            }
+        );
         Cluster["a"].Start();
         await Cluster.WaitForLeaderAsync(Patience);
         Cluster["b"].Start();
 
         await Eventually.HoldsAsync("the list tells it", Patience, async () =>
-            (await Cluster.Ctl.RunAsync(["list"])).Out.Contains("b: is being copied, 7 MB are there", StringComparison.Ordinal));
+            (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(
+                "b: is being copied, 7 MB are there",
+                StringComparison.Ordinal
+            )
+        );
         Assert.Equal(7_000_000, (long?)(await Cluster["b"].PublishedAsync())["haagent"]?["copied_bytes"]);
         Assert.Equal(0, await Cluster["b"].StopAsync(Soon));
     }
 
     private static async Task InBackupAsync(string tool, IReadOnlyList<string> words, string input = "") =>
-        (await Command.RunAsync(Path.Combine(PostgresInstallation.BinDirectory, tool), words, Patience, input, unprivileged: true)).OrThrow();
+        (
+            await Command.RunAsync(
+                Path.Combine(PostgresInstallation.BinDirectory, tool),
+                words,
+                Patience,
+                input,
+                unprivileged: true
+            )
+        ).OrThrow();
 
     private static string Program(TempFolder folder, string name, string script)
     {
         var path = folder.File(name);
-        File.WriteAllText(path, $"""
+        File.WriteAllText(
+            path,
+            $"""
             #!/bin/sh -e
             PATH={ShellText.Quote(PostgresInstallation.BinDirectory)}:$PATH
             for word; do case $word in --datadir=*) to=$(echo "$word" | cut -d= -f2-) ;; --connstring=*) from=$(echo "$word" | cut -d= -f2-) ;; esac; done
             {script}
             touch "$0.done"
-            """);
+            """
+        );
         File.SetUnixFileMode(path, (UnixFileMode)0b111_101_101);
         return ShellText.Quote(path);
     }

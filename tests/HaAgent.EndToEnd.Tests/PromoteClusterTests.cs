@@ -27,7 +27,8 @@ public class PromoteClusterTests : ClusterTest
         await Eventually.HoldsAsync("the source is primary again", Patience, () => source.IsWritableAsync());
         await source.QueryAsync("CREATE TABLE restarted ()");
         await Eventually.HoldsAsync("the standby leader has caught up", Patience, async () =>
-            await standby.QueryAsync("SELECT to_regclass('restarted') IS NOT NULL") == "t");
+            await standby.QueryAsync("SELECT to_regclass('restarted') IS NOT NULL") == "t"
+        );
         await source.StopAsync(Patience);
         (await west.Ctl.RunAsync(["promote-cluster", "--force"])).OrThrow();
 
@@ -72,29 +73,39 @@ public class PromoteClusterTests : ClusterTest
 
     private async Task<(AgentProcess Source, TestCluster West, AgentProcess Standby)> StartBothAsync()
     {
-        var source = await StartAsync(new ClusterOptions { Scope = "east", Nodes = 1, Witness = false });
+        var source = await StartAsync(
+            new ClusterOptions
+            {
+                Scope = "east",
+                Nodes = 1,
+                Witness = false,
+            }
+        );
         await source.QueryAsync("CREATE TABLE t (n int); CHECKPOINT");
         var section = new JsonObject
         {
             ["host"] = source.Configuration.Address,
             ["port"] = source.Configuration.PostgresPort,
         };
-        var west = await PrepareAsync(new ClusterOptions
-        {
-            Scope = "west",
-            Nodes = 1,
-            Names = ["x"],
-            Store = Cluster.Store,
-            Witness = false,
-            MoreDcs = new() { ["standby_cluster"] = section },
-        });
+        var west = await PrepareAsync(
+            new ClusterOptions
+            {
+                Scope = "west",
+                Nodes = 1,
+                Names = ["x"],
+                Store = Cluster.Store,
+                Witness = false,
+                MoreDcs = new() { ["standby_cluster"] = section },
+            }
+        );
         var standby = west.Nodes[0];
         standby.Start();
         await Eventually.HoldsAsync("west has a standby leader that streams", Patience, async () =>
             await standby.Rest.CheckAsync("/standby-leader") == 200
             && await standby.QueryAsync("SELECT status FROM pg_stat_wal_receiver") == "streaming"
             && await west.ReadStoreAsync("members/x") is { } member
-            && member.Value.Contains("standby_leader", StringComparison.Ordinal));
+            && member.Value.Contains("standby_leader", StringComparison.Ordinal)
+        );
         return (source, west, standby);
     }
 }

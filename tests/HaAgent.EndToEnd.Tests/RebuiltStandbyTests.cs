@@ -56,7 +56,10 @@ public class RebuiltStandbyTests : DataLossTest
     }
 
     private async Task AssertStandbyWaitsForPrimaryAsync(
-        WriterClient writer, AgentProcess primary, AgentProcess standby)
+        WriterClient writer,
+        AgentProcess primary,
+        AgentProcess standby
+    )
     {
         await WaitUntilAcceptingConnectionsAsync(standby);
         var wasPromoted = await BecomesWritableAsync(standby);
@@ -77,14 +80,17 @@ public class RebuiltStandbyTests : DataLossTest
     private static JsonObject CreateRestoreMethod(TempFolder folder)
     {
         var script = folder.File("restore");
-        File.WriteAllText(script, """
+        File.WriteAllText(
+            script,
+            """
             #!/bin/sh -e
             cd "$(dirname "$0")"
             test -d backup
             for argument; do case $argument in --datadir=*) cp -a backup/. "${argument#*=}" ;; esac; done
             touch restored
             while test -e restored; do sleep 0.1; done
-            """);
+            """
+        );
         File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         ServiceUser.Own(script);
         return new()
@@ -105,7 +111,8 @@ public class RebuiltStandbyTests : DataLossTest
             ["--pgdata", target, "--dbname", server.ReplicationConninfo, "--checkpoint=fast", "--no-sync"],
             Patience,
             environment: new Dictionary<string, string?> { ["PGPASSWORD"] = server.ReplicationPassword },
-            unprivileged: true);
+            unprivileged: true
+        );
         result.OrThrow();
     }
 }

@@ -10,7 +10,13 @@ public class ReloadSignalTests : ClusterTest
     [Fact]
     public async Task Reloads_WhenRequestQueueIsFull()
     {
-        var options = new ClusterOptions { Nodes = 2, TtlSeconds = 60, LoopWaitSeconds = 10, RetryTimeoutSeconds = 20 };
+        var options = new ClusterOptions
+        {
+            Nodes = 2,
+            TtlSeconds = 60,
+            LoopWaitSeconds = 10,
+            RetryTimeoutSeconds = 20,
+        };
         var leader = await StartAsync(options);
         await Cluster.WaitForReplicasAsync(1, Patience);
         var parameters = new JsonObject { ["parameters"] = new JsonObject { ["work_mem"] = "9MB" } };
@@ -27,8 +33,9 @@ public class ReloadSignalTests : ClusterTest
         Assert.True(leader.Agent.Send(Signal.Hangup));
         Cluster.Store.Members[0].Thaw();
 
-        await Eventually.HoldsAsync(
-            "the new work_mem is in force", Patience, async () => await leader.QueryAsync("SHOW work_mem") == "9MB");
+        await Eventually.HoldsAsync("the new work_mem is in force", Patience, async () =>
+            await leader.QueryAsync("SHOW work_mem") == "9MB"
+        );
         await Task.WhenAll(requests);
     }
 }

@@ -19,9 +19,12 @@ public class Renewals : ClusterTest
     };
 
     /// <summary><c>build.sh soak</c> takes ten minutes; every other run a moment.</summary>
-    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(int.Parse(
-        Environment.GetEnvironmentVariable("HAAGENT_SOAK_SECONDS") is { Length: > 0 } given ? given : "25",
-        CultureInfo.InvariantCulture));
+    private static readonly TimeSpan Duration = TimeSpan.FromSeconds(
+        int.Parse(
+            Environment.GetEnvironmentVariable("HAAGENT_SOAK_SECONDS") is { Length: > 0 } given ? given : "25",
+            CultureInfo.InvariantCulture
+        )
+    );
 
     [Fact]
     public async Task Come_on_time_while_PostgreSQL_the_log_the_thread_pool_the_machine_and_clients_hold_up_the_agent()
@@ -46,10 +49,9 @@ public class Renewals : ClusterTest
             Assert.Equal(key, await Cluster.ReadStoreAsync("leader"));
         }
 
-        await Eventually.HoldsAsync(
-            "the log tells what was lost of it",
-            Patience,
-            () => leader.LastLog(200).Contains("QueueHandler has lost", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the log tells what was lost of it", Patience, () =>
+            leader.LastLog(200).Contains("QueueHandler has lost", StringComparison.Ordinal)
+        );
         await Cluster.WaitForLeaderAsync(leader, Patience);
         await writer.NextAcknowledgementAsync(Patience);
         await Cluster.WaitForReplicasAsync(2, Patience);
@@ -68,11 +70,18 @@ public class Renewals : ClusterTest
         // Of a second's lateness, and of the whole seconds that etcd tells.
         var least = TimeSpan.FromSeconds(Options.TtlSeconds - Options.LoopWaitSeconds - 1 - 1);
         var lost = Metric(metrics, "haagent_log_records_lost_total");
-        Measured.Note($"renewals over {Duration.TotalSeconds:0} s, sent after due", delays.ToString(), "none above 1 s");
+        Measured.Note(
+            $"renewals over {Duration.TotalSeconds:0} s, sent after due",
+            delays.ToString(),
+            "none above 1 s"
+        );
         Measured.Note("renewals, latest sent after due", Metric(metrics, "haagent_lease_stall_seconds") + " s", "1 s");
         Measured.Note("renewals, answered after sent", answers.ToString(), "none: the store's part");
         Measured.Note(
-            $"lease left by etcd's count, in {left.Count} looks", Distribution(left), $"at least {least.TotalSeconds:0} s");
+            $"lease left by etcd's count, in {left.Count} looks",
+            Distribution(left),
+            $"at least {least.TotalSeconds:0} s"
+        );
         Measured.Note("log records lost to the blocked log", lost, "none");
 
         Assert.Equal(0, delays.Above(1));
@@ -82,11 +91,14 @@ public class Renewals : ClusterTest
     }
 
     /// <summary>In whole seconds, how often each.</summary>
-    private static string Distribution(IEnumerable<TimeSpan> left) => string.Join(", ", left
-        .CountBy(span => span.TotalSeconds)
-        .OrderBy(entry => entry.Key)
-        .Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Value} of {entry.Key:0} s")));
+    private static string Distribution(IEnumerable<TimeSpan> left) =>
+        string.Join(
+            ", ",
+            left.CountBy(span => span.TotalSeconds)
+                .OrderBy(entry => entry.Key)
+                .Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Value} of {entry.Key:0} s"))
+        );
 
-    private static string Metric(string metrics, string name) => metrics.Split('\n')
-        .Single(line => line.StartsWith(name + "{", StringComparison.Ordinal)).Split(' ')[^1];
+    private static string Metric(string metrics, string name) =>
+        metrics.Split('\n').Single(line => line.StartsWith(name + "{", StringComparison.Ordinal)).Split(' ')[^1];
 }

@@ -26,19 +26,25 @@ public class Replication_slots : ClusterTest
         var old = await StartAsync(Options);
         await Cluster.WaitForReplicasAsync(2, Patience);
         await old.QueryAsync("SELECT pg_logical_emit_message(true, '', '')");
-        await Eventually.HoldsAsync("the replicas hold back VACUUM", Patience, async () => await CountAsync(old, "xmin IS NOT NULL") == 2);
+        await Eventually.HoldsAsync("the replicas hold back VACUUM", Patience, async () =>
+            await CountAsync(old, "xmin IS NOT NULL") == 2
+        );
 
         var answer = await old.Rest.PostAsync("/switchover", new() { ["leader"] = old.Name });
         Assert.True(answer.Code == 200, answer.Body);
         var leader = await Cluster.WaitForLeaderAsync(Soon, otherThan: old);
         await Cluster.WaitForReplicasAsync(2, Patience);
-        await Eventually.HoldsAsync($"{old.Name} has slots that hold back no VACUUM", Patience, async () => await CountAsync(old, "xmin IS NULL") == 2);
+        await Eventually.HoldsAsync($"{old.Name} has slots that hold back no VACUUM", Patience, async () =>
+            await CountAsync(old, "xmin IS NULL") == 2
+        );
 
         var gone = Cluster.Nodes.Single(node => node != old && node != leader);
         await Cluster.LoseHostAndLeaseAsync(gone);
         foreach (var node in (AgentProcess[])[leader, old])
         {
-            await Eventually.HoldsAsync($"{gone.Name} has no slot on {node.Name}", Patience, async () => await CountAsync(node, $"slot_name = '{gone.Name}'") == 0);
+            await Eventually.HoldsAsync($"{gone.Name} has no slot on {node.Name}", Patience, async () =>
+                await CountAsync(node, $"slot_name = '{gone.Name}'") == 0
+            );
         }
     }
 
@@ -47,59 +53,87 @@ public class Replication_slots : ClusterTest
     {
         var leader = await StartAsync(Options);
         await Cluster.WaitForReplicasAsync(2, Patience);
-        var (source, cascading) = (Cluster.Nodes.First(node => node != leader), Cluster.Nodes.Last(node => node != leader));
-        cascading.WriteConfiguration(cascading.Configuration with { MoreLocal = new() { ["tags"] = new JsonObject { ["replicatefrom"] = source.Name } } });
+        var (source, cascading) = (
+            Cluster.Nodes.First(node => node != leader),
+            Cluster.Nodes.Last(node => node != leader)
+        );
+        cascading.WriteConfiguration(
+            cascading.Configuration with
+            {
+                MoreLocal = new() { ["tags"] = new JsonObject { ["replicatefrom"] = source.Name } },
+            }
+        );
         Assert.True(cascading.Agent.Send(Signal.Hangup));
-        await Eventually.HoldsAsync($"{cascading.Name} streams from {source.Name}", Patience, async () => await CountAsync(source, $"slot_name = '{cascading.Name}' AND active") == 1);
+        await Eventually.HoldsAsync($"{cascading.Name} streams from {source.Name}", Patience, async () =>
+            await CountAsync(source, $"slot_name = '{cascading.Name}' AND active") == 1
+        );
 
         await leader.QueryAsync("CREATE TABLE written AS SELECT generate_series(1, 100000)");
         var end = await leader.QueryAsync("SELECT pg_current_wal_flush_lsn()");
-        await Eventually.HoldsAsync(
-            $"{leader.Name} keeps none of it for {cascading.Name}", Patience,
-            async () => await CountAsync(leader, $"slot_name = '{cascading.Name}' AND restart_lsn >= '{end}' AND xmin IS NULL") == 1);
+        await Eventually.HoldsAsync($"{leader.Name} keeps none of it for {cascading.Name}", Patience, async () =>
+            await CountAsync(leader, $"slot_name = '{cascading.Name}' AND restart_lsn >= '{end}' AND xmin IS NULL") == 1
+        );
         Assert.Equal("streaming", (string?)(await cascading.PublishedAsync())["replication_state"]);
     }
 
     [Fact]
     public async Task Asked_for_by_the_operator_are_there_and_others_go()
     {
-        var leader = await StartAsync(new()
-        {
-            Witness = false,
-            LoopWaitSeconds = 1,
-            MoreDcs = new()
+        var leader = await StartAsync(
+            new()
             {
-                ["slots"] = new JsonObject
+                Witness = false,
+                LoopWaitSeconds = 1,
+                MoreDcs = new()
                 {
-                    ["archive"] = new JsonObject { ["type"] = "physical" },
-                    ["reports"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
-                    ["c"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" }, // as the member is called
+                    ["slots"] = new JsonObject
+                    {
+                        ["archive"] = new JsonObject { ["type"] = "physical" },
+                        ["reports"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
+                        ["c"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" }, // as the member is called
+                    },
+                    ["ignore_slots"] = new JsonArray(new JsonObject { ["name"] = "by_hand" }),
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["parameters"] = new JsonObject { ["wal_level"] = "logical", ["wal_keep_size"] = "16MB" },
+                    },
                 },
-                ["ignore_slots"] = new JsonArray(new JsonObject { ["name"] = "by_hand" }),
-                ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["wal_level"] = "logical", ["wal_keep_size"] = "16MB" } },
-            },
-        });
+            }
+        );
         await Cluster.WaitForReplicasAsync(2, Patience);
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"{node.Name} has a slot archive", Patience, async () => await CountAsync(node, "slot_name = 'archive' AND restart_lsn IS NOT NULL") == 1);
+            await Eventually.HoldsAsync($"{node.Name} has a slot archive", Patience, async () =>
+                await CountAsync(node, "slot_name = 'archive' AND restart_lsn IS NOT NULL") == 1
+            );
         }
 
-        await Eventually.HoldsAsync("the leader has a slot reports", Patience, async () => await CountAsync(leader, "slot_name = 'reports' AND plugin = 'pgoutput'") == 1);
+        await Eventually.HoldsAsync("the leader has a slot reports", Patience, async () =>
+            await CountAsync(leader, "slot_name = 'reports' AND plugin = 'pgoutput'") == 1
+        );
         await Eventually.HoldsAsync("the others are told where both stand", Patience, async () =>
-            JsonNode.Parse((await Cluster.ReadStoreAsync("status"))?.Value ?? "{}")!["slots"] is JsonObject told && told.ContainsKey("reports") && told.ContainsKey("archive"));
+            JsonNode.Parse((await Cluster.ReadStoreAsync("status"))?.Value ?? "{}")!["slots"] is JsonObject told
+            && told.ContainsKey("reports")
+            && told.ContainsKey("archive")
+        );
         Assert.Equal(0, await CountAsync(leader, "slot_name = 'c' AND plugin IS NOT NULL"));
         await ListSaysAsync(leader, "the logical slot c is not made");
 
         var keptByPostgres = PostgresInstallation.Major >= 17;
         if (keptByPostgres)
         {
-            await leader.QueryAsync("SELECT pg_create_logical_replication_slot('native', 'pgoutput', failover => true)");
+            await leader.QueryAsync(
+                "SELECT pg_create_logical_replication_slot('native', 'pgoutput', failover => true)"
+            );
         }
 
-        await leader.QueryAsync("SELECT pg_create_physical_replication_slot('by_hand', true), pg_create_physical_replication_slot('forgotten', true)");
+        await leader.QueryAsync(
+            "SELECT pg_create_physical_replication_slot('by_hand', true), pg_create_physical_replication_slot('forgotten', true)"
+        );
         await leader.QueryAsync("SELECT pg_create_logical_replication_slot('forgotten_too', 'pgoutput')");
-        await Eventually.HoldsAsync("what nobody asked for is dropped", Patience, async () => await CountAsync(leader, "slot_name LIKE 'forgotten%'") == 0);
+        await Eventually.HoldsAsync("what nobody asked for is dropped", Patience, async () =>
+            await CountAsync(leader, "slot_name LIKE 'forgotten%'") == 0
+        );
         Assert.Equal(1, await CountAsync(leader, "slot_name = 'by_hand'"));
         Assert.Equal(keptByPostgres ? 1 : 0, await CountAsync(leader, "slot_name = 'native'"));
 
@@ -114,19 +148,44 @@ public class Replication_slots : ClusterTest
         }
 
         var written = await leader.QueryAsync("SELECT pg_current_wal_lsn()");
-        await Eventually.HoldsAsync("the slots of the replicas have moved on, or it would take their WAL away too", Patience, async () =>
-            await CountAsync(leader, $"active AND restart_lsn >= '{written}'") == Cluster.Nodes.Count - 1);
-        await leader.QueryAsync("CHECKPOINT");
         await Eventually.HoldsAsync(
-            "both are made anew", Patience, async () => await CountAsync(leader, $"slot_name IN ('archive', 'reports') AND wal_status <> 'lost' AND restart_lsn > '{before}'") == 2);
+            "the slots of the replicas have moved on, or it would take their WAL away too",
+            Patience,
+            async () => await CountAsync(leader, $"active AND restart_lsn >= '{written}'") == Cluster.Nodes.Count - 1
+        );
+        await leader.QueryAsync("CHECKPOINT");
+        await Eventually.HoldsAsync("both are made anew", Patience, async () =>
+            await CountAsync(
+                leader,
+                $"slot_name IN ('archive', 'reports') AND wal_status <> 'lost' AND restart_lsn > '{before}'"
+            ) == 2
+        );
 
-        var asked = await leader.Rest.PatchConfigAsync(new() { ["slots"] = new JsonObject { ["cdc"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "not_installed" } } });
+        var asked = await leader.Rest.PatchConfigAsync(
+            new()
+            {
+                ["slots"] = new JsonObject
+                {
+                    ["cdc"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "not_installed" },
+                },
+            }
+        );
         Assert.True(asked.Code == 200, asked.Body);
         await ListSaysAsync(leader, "the logical slot cdc cannot be made here");
-        await Eventually.HoldsAsync("the log names the plugin", Soon, () => leader.LastLog(100).Split('\n').Any(
-            line => line.Contains("are not as slots asks for", StringComparison.Ordinal) && line.Contains("not_installed", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("the log names the plugin", Soon, () =>
+            leader
+                .LastLog(100)
+                .Split('\n')
+                .Any(line =>
+                    line.Contains("are not as slots asks for", StringComparison.Ordinal)
+                    && line.Contains("not_installed", StringComparison.Ordinal)
+                )
+        );
     }
 
     private static async Task<int> CountAsync(AgentProcess node, string which) =>
-        int.Parse(await node.QueryAsync($"SELECT count(*) FROM pg_replication_slots WHERE {which}") ?? "-1", System.Globalization.CultureInfo.InvariantCulture);
+        int.Parse(
+            await node.QueryAsync($"SELECT count(*) FROM pg_replication_slots WHERE {which}") ?? "-1",
+            System.Globalization.CultureInfo.InvariantCulture
+        );
 }

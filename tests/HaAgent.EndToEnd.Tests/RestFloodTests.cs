@@ -126,7 +126,10 @@ public class RestFloodTests : ClusterTest
 
         busy.AssertInForce();
         Measured.Note(
-            $"flood, {Connections} clients for {Duration.TotalSeconds:0} s", $"{flood.Connects} connections", "none");
+            $"flood, {Connections} clients for {Duration.TotalSeconds:0} s",
+            $"{flood.Connects} connections",
+            "none"
+        );
         return least;
     }
 

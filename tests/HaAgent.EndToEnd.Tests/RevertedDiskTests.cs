@@ -10,7 +10,12 @@ public class RevertedDiskTests : DataLossTest
     public async Task PromotesStandby_WhenTheLeaderReturnsWithARevertedDisk()
     {
         var reverted = await StartAsync(
-            TwoNodes with { TtlSeconds = 60, MoreDcs = new() { ["synchronous_mode"] = true } });
+            TwoNodes with
+            {
+                TtlSeconds = 60,
+                MoreDcs = new() { ["synchronous_mode"] = true },
+            }
+        );
         var standby = OtherThan(reverted);
         await WaitForSynchronousStandbyAsync(reverted);
         using var snapshot = await DiskSnapshot.TakeAsync(reverted);
@@ -23,7 +28,8 @@ public class RevertedDiskTests : DataLossTest
         Assert.Equal(reverted.Name, (await Cluster.LeaderKeyAsync()).Value);
         reverted.Start();
         var firstWritable = await Eventually.YieldsAsync("a server is writable", RecoveryTimeout, async () =>
-            await Cluster.WritableAsync() is { Count: > 0 } names ? names : null);
+            await Cluster.WritableAsync() is { Count: > 0 } names ? names : null
+        );
         await writer.NextAcknowledgementAsync(RecoveryTimeout);
 
         var leader = await AssertLeaderHasAllRowsAsync(writer);

@@ -11,7 +11,8 @@ internal sealed partial record ScrapedHistogram(IReadOnlyList<(double UpTo, long
 
     public static ScrapedHistogram Read(string metrics, string name)
     {
-        var buckets = Line().Matches(metrics)
+        var buckets = Line()
+            .Matches(metrics)
             .Where(line => line.Groups["name"].Value == name)
             .Select(line => (Bound(line.Groups["le"].Value), Number(line.Groups["count"].Value)))
             .ToList();
@@ -32,10 +33,17 @@ internal sealed partial record ScrapedHistogram(IReadOnlyList<(double UpTo, long
         {
             if (bucket.Count > below.Count)
             {
-                classes.Add(double.IsInfinity(bucket.UpTo)
-                    ? string.Create(CultureInfo.InvariantCulture, $"{bucket.Count - below.Count} above {below.UpTo} s")
-                    : string.Create(
-                        CultureInfo.InvariantCulture, $"{bucket.Count - below.Count} to {bucket.UpTo * 1000:0.#} ms"));
+                classes.Add(
+                    double.IsInfinity(bucket.UpTo)
+                        ? string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"{bucket.Count - below.Count} above {below.UpTo} s"
+                        )
+                        : string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"{bucket.Count - below.Count} to {bucket.UpTo * 1000:0.#} ms"
+                        )
+                );
             }
 
             below = bucket;

@@ -17,7 +17,13 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     private readonly List<int> _held = [];
     private Task<RestAnswer>? _asked;
 
-    public static ClusterOptions Options { get; } = new() { Witness = false, LoopWaitSeconds = 2, RetryTimeoutSeconds = 3 };
+    public static ClusterOptions Options { get; } =
+        new()
+        {
+            Witness = false,
+            LoopWaitSeconds = 2,
+            RetryTimeoutSeconds = 3,
+        };
 
     /// <summary>The store answers, or has done so not too long ago.</summary>
     public bool IsClusterKnown { get; private set; } = true;
@@ -44,7 +50,16 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
 
     public async Task<AgentProcess> Creating()
     {
-        Rewrite(B, new() { ["postgresql"] = new JsonObject { ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" } } });
+        Rewrite(
+            B,
+            new()
+            {
+                ["postgresql"] = new JsonObject
+                {
+                    ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" },
+                },
+            }
+        );
         using var checkpointer = StoppedProcess.CheckpointerOf(A);
         B.Start();
         C.Start();
@@ -59,29 +74,49 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
 
         // The leader knew first that it streams. And each base backup ends with a new WAL file: for a moment a copy is far behind, also when it has replayed all that it has.
         await TestCluster.WaitUntilCaughtUpAsync(A, [B, C], Patience);
-        var written = long.Parse(await A.QueryAsync("SELECT (pg_current_wal_flush_lsn() - '0/0')::int8") ?? "", System.Globalization.CultureInfo.InvariantCulture);
-        return await WhenAsync(B, "says that it streams, and has caught up", p => Is(p, "replication_state", "streaming") && (long?)p["xlog"]?["replayed_location"] >= written);
+        var written = long.Parse(
+            await A.QueryAsync("SELECT (pg_current_wal_flush_lsn() - '0/0')::int8") ?? "",
+            System.Globalization.CultureInfo.InvariantCulture
+        );
+        return await WhenAsync(B, "says that it streams, and has caught up", p =>
+            Is(p, "replication_state", "streaming") && (long?)p["xlog"]?["replayed_location"] >= written
+        );
     }
 
     public async Task<AgentProcess> WithHarmlessTags()
     {
-        Tag(C, new() { ["nofailover"] = true, ["nosync"] = true, ["clonefrom"] = true, ["replicatefrom"] = B.Name, ["dc"] = "north" });
+        Tag(
+            C,
+            new()
+            {
+                ["nofailover"] = true,
+                ["nosync"] = true,
+                ["clonefrom"] = true,
+                ["replicatefrom"] = B.Name,
+                ["dc"] = "north",
+            }
+        );
         await FeedsAsync(B, C);
-        return await WhenAsync(C, "streams and has its tags", p => Is(p, "replication_state", "streaming") && p["tags"]?["dc"] is not null);
+        return await WhenAsync(C, "streams and has its tags", p =>
+            Is(p, "replication_state", "streaming") && p["tags"]?["dc"] is not null
+        );
     }
 
     public async Task<AgentProcess> WithNoStream()
     {
         Tag(C, new() { ["nostream"] = true });
         return await WhenAsync(C, "runs and follows nobody", p =>
-            Is(p, "state", "running") && p["replication_state"] is null && (bool?)p["tags"]?["nostream"] == true);
+            Is(p, "state", "running") && p["replication_state"] is null && (bool?)p["tags"]?["nostream"] == true
+        );
     }
 
     public async Task<AgentProcess> WithNoLoadBalance()
     {
         Tag(C, new() { ["noloadbalance"] = true });
         await FeedsAsync(A, C);
-        return await WhenAsync(C, "streams and has its tag", p => Is(p, "replication_state", "streaming") && p["tags"]?["dc"] is null);
+        return await WhenAsync(C, "streams and has its tag", p =>
+            Is(p, "replication_state", "streaming") && p["tags"]?["dc"] is null
+        );
     }
 
     public async Task<AgentProcess> Lagging()
@@ -96,7 +131,8 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         }
 
         return await WhenAsync(B, "is behind by more than a mebibyte", p =>
-            (long?)p["xlog"]?["received_location"] - (long?)p["xlog"]?["replayed_location"] > 1 << 20);
+            (long?)p["xlog"]?["received_location"] - (long?)p["xlog"]?["replayed_location"] > 1 << 20
+        );
     }
 
     /// <summary>The leader chooses which one it is.</summary>
@@ -105,9 +141,13 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         await B.QueryAsync("SELECT pg_wal_replay_resume()");
         await ChangeConfigAsync(new() { ["synchronous_mode"] = true });
         return await Eventually.YieldsAsync("a replica is synchronous, and has caught up", Patience, async () =>
-            IsSynchronous(await B.PublishedAsync()) ? B : IsSynchronous(await C.PublishedAsync()) ? C : null);
+            IsSynchronous(await B.PublishedAsync()) ? B
+            : IsSynchronous(await C.PublishedAsync()) ? C
+            : null
+        );
 
-        static bool IsSynchronous(JsonObject published) => (bool?)published["sync_standby"] == true && HasCaughtUp(published);
+        static bool IsSynchronous(JsonObject published) =>
+            (bool?)published["sync_standby"] == true && HasCaughtUp(published);
     }
 
     public async Task<AgentProcess> InQuorum()
@@ -165,7 +205,11 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     /// <summary>The server has said its last word and given up the lock, and waits for a replica that does not listen.</summary>
     public async Task<AgentProcess> HandingOver()
     {
-        using (await Eventually.YieldsAsync("the postmaster reads the pipe", Patience, () => Task.FromResult<Fifo?>(Fifo.OpenForWriting(IdentFile))))
+        using (
+            await Eventually.YieldsAsync("the postmaster reads the pipe", Patience, () =>
+                Task.FromResult<Fifo?>(Fifo.OpenForWriting(IdentFile))
+            )
+        )
         {
             File.Move(IdentFile + ".kept", IdentFile, overwrite: true); // before the pipe ends, and the server is up
         }
@@ -174,7 +218,9 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         await cluster.WaitForReplicasAsync(2, Patience);
         await HoldAsync(C, "walreceiver", () => Processes(C, "walreceiver"));
         _asked = A.Rest.PostAsync("/switchover", new() { ["leader"] = A.Name, ["candidate"] = B.Name });
-        await Eventually.HoldsAsync("the lock has changed hands", Patience, async () => (await cluster.ReadStoreAsync("leader"))?.Value == B.Name);
+        await Eventually.HoldsAsync("the lock has changed hands", Patience, async () =>
+            (await cluster.ReadStoreAsync("leader"))?.Value == B.Name
+        );
         return await WhenAsync(A, "ends", p => Is(p, "state", "stopping"));
     }
 
@@ -188,16 +234,22 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     }
 
     public Task<AgentProcess> StreamingWithoutStore() =>
-        WhenAsync(C, "does not hear the store and streams", p => HearsNoStore(p) && Is(p, "replication_state", "streaming"));
+        WhenAsync(C, "does not hear the store and streams", p =>
+            HearsNoStore(p) && Is(p, "replication_state", "streaming")
+        );
 
     public Task<AgentProcess> DemotedWithoutStore()
     {
         IsClusterKnown = false;
-        return WhenAsync(B, "runs read-only and knows nothing of the cluster", p => HasNoView(p) && Is(p, "role", "replica") && Is(p, "state", "running"));
+        return WhenAsync(B, "runs read-only and knows nothing of the cluster", p =>
+            HasNoView(p) && Is(p, "role", "replica") && Is(p, "state", "running")
+        );
     }
 
     public Task<AgentProcess> FollowingNobody() =>
-        WhenAsync(C, "streams no more and knows nothing of the cluster", p => HasNoView(p) && p["replication_state"] is null);
+        WhenAsync(C, "streams no more and knows nothing of the cluster", p =>
+            HasNoView(p) && p["replication_state"] is null
+        );
 
     public async Task<AgentProcess> LeadingInPause()
     {
@@ -212,7 +264,11 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
             await WhenAsync(node, "is paused", p => (bool?)p["pause"] == true);
         }
 
-        (_leader, _first, _last) = (leader, cluster.Nodes.First(n => n != leader), cluster.Nodes.Last(n => n != leader));
+        (_leader, _first, _last) = (
+            leader,
+            cluster.Nodes.First(n => n != leader),
+            cluster.Nodes.Last(n => n != leader)
+        );
         return leader;
     }
 
@@ -241,7 +297,8 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         return await WhenAsync(_leader!, "does not hear the store", HearsNoStore);
     }
 
-    public Task<AgentProcess> StreamingInPauseWithoutStore() => WhenAsync(_last!, "does not hear the store", HearsNoStore);
+    public Task<AgentProcess> StreamingInPauseWithoutStore() =>
+        WhenAsync(_last!, "does not hear the store", HearsNoStore);
 
     public async Task<AgentProcess> LeadingInPausePastItsLease()
     {
@@ -262,7 +319,8 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
 
     /// <summary>Each cycle notes when the store answered last; two of them have not.</summary>
     private static bool HearsNoStore(JsonObject published) =>
-        DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeSeconds((long)published["dcs_last_seen"]!) > TimeSpan.FromSeconds((2 * Options.LoopWaitSeconds) + 1);
+        DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeSeconds((long)published["dcs_last_seen"]!)
+        > TimeSpan.FromSeconds((2 * Options.LoopWaitSeconds) + 1);
 
     private static bool HasNoView(JsonObject published) => (bool?)published["cluster_unlocked"] == true;
 
@@ -270,12 +328,18 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         (long?)published["xlog"]?["received_location"] == (long?)published["xlog"]?["replayed_location"];
 
     /// <summary>A connection alone is not enough. It is ended again when the replica's slot is not there yet, and the replica says "streaming" meanwhile.</summary>
-    private static async Task FeedsAsync(AgentProcess source, AgentProcess replica) => await Eventually.HoldsAsync($"{source.Name} feeds {replica.Name}", Patience, async () =>
-        await source.QueryAsync($"SELECT count(*) FROM pg_stat_replication WHERE application_name = '{replica.Name}' AND state = 'streaming'") == "1");
+    private static async Task FeedsAsync(AgentProcess source, AgentProcess replica) =>
+        await Eventually.HoldsAsync($"{source.Name} feeds {replica.Name}", Patience, async () =>
+            await source.QueryAsync(
+                $"SELECT count(*) FROM pg_stat_replication WHERE application_name = '{replica.Name}' AND state = 'streaming'"
+            ) == "1"
+        );
 
     private static async Task<AgentProcess> WhenAsync(AgentProcess node, string does, Func<JsonObject, bool> published)
     {
-        await Eventually.HoldsAsync($"{node.Name} {does}", Patience, async () => published(await node.PublishedAsync()));
+        await Eventually.HoldsAsync($"{node.Name} {does}", Patience, async () =>
+            published(await node.PublishedAsync())
+        );
         return node;
     }
 
@@ -284,7 +348,9 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
 
     private async Task HoldAsync(AgentProcess node, string what, Func<IReadOnlyList<LinuxProcess>> find)
     {
-        var found = await Eventually.YieldsAsync($"{node.Name} has a {what}", Patience, () => Task.FromResult(find() is [_, ..] some ? some : null));
+        var found = await Eventually.YieldsAsync($"{node.Name} has a {what}", Patience, () =>
+            Task.FromResult(find() is [_, ..] some ? some : null)
+        );
         foreach (var process in found)
         {
             Hold(process.Pid);
@@ -315,7 +381,8 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         await cluster.Store.KillAllAsync();
     }
 
-    private static void Tag(AgentProcess node, JsonObject tags) => Rewrite(node, new() { ["tags"] = tags }, reload: true);
+    private static void Tag(AgentProcess node, JsonObject tags) =>
+        Rewrite(node, new() { ["tags"] = tags }, reload: true);
 
     private static void Rewrite(AgentProcess node, JsonObject more, bool reload = false)
     {
@@ -323,5 +390,6 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         Assert.True(!reload || node.Agent.Send(Signal.Hangup));
     }
 
-    private async Task ChangeConfigAsync(JsonObject change) => Assert.Equal(200, (await cluster.Nodes[0].Rest.PatchConfigAsync(change)).Code);
+    private async Task ChangeConfigAsync(JsonObject change) =>
+        Assert.Equal(200, (await cluster.Nodes[0].Rest.PatchConfigAsync(change)).Code);
 }

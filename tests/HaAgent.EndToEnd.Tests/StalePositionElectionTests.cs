@@ -17,7 +17,14 @@ public class StalePositionElectionTests : ClusterTest
     {
         // With loop_wait at 10 s, the LSNs in the DCS are up to ten seconds old.
         var old = await StartAsync(
-            new ClusterOptions { TtlSeconds = 20, LoopWaitSeconds = 10, RetryTimeoutSeconds = 5, Witness = false });
+            new ClusterOptions
+            {
+                TtlSeconds = 20,
+                LoopWaitSeconds = 10,
+                RetryTimeoutSeconds = 5,
+                Witness = false,
+            }
+        );
         var replicas = Cluster.Nodes.Where(n => n != old).ToArray();
         var (ahead, behind) = (replicas[0], replicas[1]);
         await old.QueryAsync("CREATE TABLE bulk (payload text)");
@@ -28,10 +35,9 @@ public class StalePositionElectionTests : ClusterTest
         stoppedReceiver.Dispose(); // the lagging replica is healthy when the election begins
 
         const string Receivers = "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'";
-        await Eventually.HoldsAsync(
-            $"{behind.Name} has received the WAL that was in transit",
-            Soon,
-            async () => await behind.QueryAsync(Receivers) == "0");
+        await Eventually.HoldsAsync($"{behind.Name} has received the WAL that was in transit", Soon, async () =>
+            await behind.QueryAsync(Receivers) == "0"
+        );
         var lead = await DistanceAsync(ahead, behind);
         Assert.True(lead >= 10 * 1024 * 1024, $"{ahead.Name} is only {lead} bytes ahead: the test proves nothing");
 
@@ -47,7 +53,10 @@ public class StalePositionElectionTests : ClusterTest
     /// Returns nine seconds after the publication. Starts over if the leader has published again in the meantime.
     /// </summary>
     private async Task<StoppedProcess> CreateUnpublishedLagAsync(
-        AgentProcess leader, AgentProcess ahead, AgentProcess behind)
+        AgentProcess leader,
+        AgentProcess ahead,
+        AgentProcess behind
+    )
     {
         for (var attempt = 0; attempt < 5; attempt++)
         {
@@ -78,7 +87,8 @@ public class StalePositionElectionTests : ClusterTest
         var before = await Cluster.ReadStoreAsync("status");
         await leader.QueryAsync("CREATE TABLE IF NOT EXISTS tick (at timestamptz); INSERT INTO tick VALUES (now())");
         return await Eventually.YieldsAsync("the leader publishes its LSN", Soon, async () =>
-            await Cluster.ReadStoreAsync("status") is { } now && now.ModRevision != before?.ModRevision ? now : null);
+            await Cluster.ReadStoreAsync("status") is { } now && now.ModRevision != before?.ModRevision ? now : null
+        );
     }
 
     private static async Task<long> DistanceAsync(AgentProcess ahead, AgentProcess behind)

@@ -11,16 +11,25 @@ public class Starting_a_cluster : ClusterTest
     {
         var began = TimeProvider.System.GetTimestamp();
         var leader = await StartAsync(new ClusterOptions());
-        Measured.Note("three empty directories to a healthy cluster", TimeProvider.System.GetElapsedTime(began), "4 s is the goal");
+        Measured.Note(
+            "three empty directories to a healthy cluster",
+            TimeProvider.System.GetElapsedTime(began),
+            "4 s is the goal"
+        );
 
         await AssertWritableAsync(leader.Name);
         var identifiers = await Task.WhenAll(
-            Cluster.Nodes.Select(n => n.QueryAsync("SELECT system_identifier FROM pg_control_system()")));
+            Cluster.Nodes.Select(n => n.QueryAsync("SELECT system_identifier FROM pg_control_system()"))
+        );
         Assert.Single(identifiers.Distinct());
         Assert.Equal(identifiers[0], (await Cluster.ReadStoreAsync("initialize"))?.Value);
         Assert.Equal(leader.Name, (await Cluster.ReadStoreAsync("leader"))?.Value);
-        Assert.Equal("2", await leader.QueryAsync(
-            "SELECT count(*) FROM pg_roles WHERE rolname IN ('replicator', 'rewind_user') AND rolcanlogin"));
+        Assert.Equal(
+            "2",
+            await leader.QueryAsync(
+                "SELECT count(*) FROM pg_roles WHERE rolname IN ('replicator', 'rewind_user') AND rolcanlogin"
+            )
+        );
         await AssertOneWriterAtMostAsync();
     }
 
@@ -52,14 +61,16 @@ public class Starting_a_cluster : ClusterTest
         await File.WriteAllTextAsync(
             second,
             (leader.Configuration with { RestPort = rest, PostgresPort = postgres }).Render(),
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         ServiceUser.Own(second);
         var result = await Command.RunAsync(
             AgentBinaries.Agent,
             [second],
             Soon,
             environment: new Dictionary<string, string?> { ["RUNTIME_DIRECTORY"] = leader.Configuration.RunFolder },
-            unprivileged: true);
+            unprivileged: true
+        );
 
         Assert.Equal(1, result.ExitCode);
         Assert.Contains(leader.DataDirectory, result.Err, StringComparison.Ordinal);

@@ -19,12 +19,17 @@ public class Synchronous_replication : ClusterTest
         var (standby, other) = await SynchronousAndOtherAsync(old);
         await writer.NextAcknowledgementAsync(Soon);
         Assert.Equal(standby.Name, await old.QueryAsync("SHOW synchronous_standby_names"));
-        var refused = await old.Rest.PostAsync("/switchover", new() { ["leader"] = old.Name, ["candidate"] = other.Name });
+        var refused = await old.Rest.PostAsync(
+            "/switchover",
+            new() { ["leader"] = old.Name, ["candidate"] = other.Name }
+        );
         Assert.Equal((412, "candidate name does not match with sync_standby"), (refused.Code, refused.Body));
 
         // The other one gets a row that no client was told of.
         await StopSendingAsync(old, standby);
-        await Eventually.HoldsAsync($"{other.Name} is ahead of {standby.Name}", Soon, async () => await ReceivedAsync(other) > await ReceivedAsync(standby));
+        await Eventually.HoldsAsync($"{other.Name} is ahead of {standby.Name}", Soon, async () =>
+            await ReceivedAsync(other) > await ReceivedAsync(standby)
+        );
         await old.LoseHostAsync();
         await Cluster.WaitForLeaderAsync(standby, Patience);
         await writer.NextAcknowledgementAsync(Soon);
@@ -32,10 +37,10 @@ public class Synchronous_replication : ClusterTest
         old.Start();
         await Cluster.WaitForReplicasAsync(2, Patience);
         await ConfigureAsync(new() { ["synchronous_mode"] = null });
-        await Eventually.HoldsAsync(
-            "the mode is off, and the operator's own value applies",
-            Patience,
-            async () => await Cluster.ReadStoreAsync("sync") is null && await standby.QueryAsync("SHOW synchronous_standby_names") == "ANY 1 (*)");
+        await Eventually.HoldsAsync("the mode is off, and the operator's own value applies", Patience, async () =>
+            await Cluster.ReadStoreAsync("sync") is null
+            && await standby.QueryAsync("SHOW synchronous_standby_names") == "ANY 1 (*)"
+        );
         await writer.NextAcknowledgementAsync(Soon);
         await AssertNothingLostAsync(writer, Cluster.Nodes);
         await AssertOneWriterAtMostAsync();
@@ -48,20 +53,22 @@ public class Synchronous_replication : ClusterTest
         var old = await StartAsync(new ClusterOptions { MoreDcs = new() { ["synchronous_mode"] = "quorum" } });
         var (complete, behind) = (Cluster.Nodes.First(n => n != old), Cluster.Nodes.Last(n => n != old));
         await using var writer = Cluster.StartWriter(Pace);
-        await Eventually.HoldsAsync(
-            "both standbys may confirm", Patience, async () => await old.QueryAsync("SHOW synchronous_standby_names") == $"ANY 1 ({complete.Name},{behind.Name})");
-        await Eventually.HoldsAsync(
-            "both may lead next", Soon, async () => await RoleAsync(complete) == "Quorum Standby" && await RoleAsync(behind) == "Quorum Standby");
+        await Eventually.HoldsAsync("both standbys may confirm", Patience, async () =>
+            await old.QueryAsync("SHOW synchronous_standby_names") == $"ANY 1 ({complete.Name},{behind.Name})"
+        );
+        await Eventually.HoldsAsync("both may lead next", Soon, async () =>
+            await RoleAsync(complete) == "Quorum Standby" && await RoleAsync(behind) == "Quorum Standby"
+        );
         Assert.Equal((200, 503), (await behind.Rest.CheckAsync("/quorum"), await behind.Rest.CheckAsync("/async")));
         Assert.Equal("1", await MetricAsync(behind, "patroni_quorum_standby"));
 
         await StopSendingAsync(old, behind);
         await writer.NextAcknowledgementAsync(Soon); // one confirmation is enough
         await Task.WhenAll(old.LoseHostAsync(), complete.LoseHostAsync());
-        await Eventually.HoldsAsync(
-            $"{behind.Name} waits for another standby",
-            Patience,
-            async () => (await behind.ReasonAsync())?.Contains("1 more of the synchronous standbys", StringComparison.Ordinal) == true);
+        await Eventually.HoldsAsync($"{behind.Name} waits for another standby", Patience, async () =>
+            (await behind.ReasonAsync())?.Contains("1 more of the synchronous standbys", StringComparison.Ordinal)
+            == true
+        );
         Assert.Empty(await Cluster.WritableAsync());
 
         complete.Start();
@@ -76,12 +83,14 @@ public class Synchronous_replication : ClusterTest
     [Fact]
     public async Task That_is_strict_acknowledges_nothing_while_no_standby_is_left()
     {
-        var leader = await StartAsync(new ClusterOptions
-        {
-            Names = ["node-1", "node-2", "node-3"], // they need quotes in synchronous_standby_names
-            LoopWaitSeconds = 1,
-            MoreDcs = new() { ["synchronous_mode"] = true, ["synchronous_mode_strict"] = true },
-        });
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Names = ["node-1", "node-2", "node-3"], // they need quotes in synchronous_standby_names
+                LoopWaitSeconds = 1,
+                MoreDcs = new() { ["synchronous_mode"] = true, ["synchronous_mode_strict"] = true },
+            }
+        );
         var standbys = Cluster.Nodes.Where(n => n != leader).ToList();
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
@@ -90,11 +99,15 @@ public class Synchronous_replication : ClusterTest
         await ClientWaitsAsync(leader);
         var rows = writer.Acknowledged.Count;
         await Cluster.WaitForCyclesAsync(3, Patience);
-        await Eventually.HoldsAsync("the metric says that commits wait", Soon, async () => await MetricAsync(leader, "haagent_commits_delayed") == "1");
+        await Eventually.HoldsAsync("the metric says that commits wait", Soon, async () =>
+            await MetricAsync(leader, "haagent_commits_delayed") == "1"
+        );
 
         // PostgreSQL ends a cancelled wait with success and a warning.
         var connected = await ClientWaitsAsync(leader);
-        await leader.QueryAsync("SELECT bool_and(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+        await leader.QueryAsync(
+            "SELECT bool_and(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+        );
         await ClientWaitsAsync(leader, connectedAfter: connected);
         Assert.Equal(rows, writer.Acknowledged.Count);
 
@@ -114,7 +127,13 @@ public class Synchronous_replication : ClusterTest
     [Fact]
     public async Task Goes_on_and_says_what_is_wrong_after_bad_luck_and_bad_input()
     {
-        var leader = await StartAsync(new ClusterOptions { LoopWaitSeconds = 1, MoreDcs = new() { ["synchronous_mode"] = true } });
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                LoopWaitSeconds = 1,
+                MoreDcs = new() { ["synchronous_mode"] = true },
+            }
+        );
         await using var writer = Cluster.StartWriter(Pace);
         await SynchronousAndOtherAsync(leader);
 
@@ -122,27 +141,38 @@ public class Synchronous_replication : ClusterTest
         await LogSaysAsync(leader, "Somebody else has changed /sync");
         var (hanging, other) = await SynchronousAndOtherAsync(leader);
 
-        var receiver = int.Parse((await hanging.QueryAsync("SELECT pid FROM pg_stat_wal_receiver"))!, System.Globalization.CultureInfo.InvariantCulture);
+        var receiver = int.Parse(
+            (await hanging.QueryAsync("SELECT pid FROM pg_stat_wal_receiver"))!,
+            System.Globalization.CultureInfo.InvariantCulture
+        );
         Assert.True(LinuxProcesses.Send(receiver, Signal.Stop));
         await LogSaysAsync(leader, $"The synchronous standby {hanging.Name} is connected and has confirmed nothing");
-        await Eventually.HoldsAsync($"{other.Name} takes its place", Patience, async () => await RoleAsync(other) == "Sync Standby");
+        await Eventually.HoldsAsync($"{other.Name} takes its place", Patience, async () =>
+            await RoleAsync(other) == "Sync Standby"
+        );
         await writer.NextAcknowledgementAsync(Soon);
         Assert.True(LinuxProcesses.Send(receiver, Signal.Continue));
 
         await ConfigureAsync(new() { ["pause"] = true });
         await ConfigureAsync(new() { ["synchronous_mode"] = "quorum", ["synchronous_node_count"] = 5 });
         await Eventually.HoldsAsync("both standbys must confirm", Patience, async () =>
-            (await leader.QueryAsync("SHOW synchronous_standby_names"))?.StartsWith("ANY 2 (", StringComparison.Ordinal) == true);
+            (await leader.QueryAsync("SHOW synchronous_standby_names"))?.StartsWith("ANY 2 (", StringComparison.Ordinal)
+            == true
+        );
         await ListSaysAsync(leader, "synchronous_node_count is 5, but only 2");
         await LogSaysAsync(leader, "synchronous_node_count is 5, but only 2");
         await writer.NextAcknowledgementAsync(Soon);
-        Assert.Single(File.ReadLines(leader.LogFile), line => line.Contains("Somebody else has changed /sync", StringComparison.Ordinal));
+        Assert.Single(File.ReadLines(leader.LogFile), line =>
+            line.Contains("Somebody else has changed /sync", StringComparison.Ordinal)
+        );
         await AssertNothingLostAsync(writer, Cluster.Nodes);
         await AssertOneWriterAtMostAsync();
     }
 
     private static Task LogSaysAsync(AgentProcess node, string text) =>
-        Eventually.HoldsAsync($"the log of {node.Name} says: {text}", Patience, () => node.LastLog(int.MaxValue).Contains(text, StringComparison.Ordinal));
+        Eventually.HoldsAsync($"the log of {node.Name} says: {text}", Patience, () =>
+            node.LastLog(int.MaxValue).Contains(text, StringComparison.Ordinal)
+        );
 
     private async Task ConfigureAsync(JsonObject change)
     {
@@ -169,7 +199,8 @@ public class Synchronous_replication : ClusterTest
         var other = standbys.Single(standby => standby != synchronous);
         Assert.Equal("Replica", await RoleAsync(other));
         await Eventually.HoldsAsync("both have seen it in the store", Soon, async () =>
-            (await synchronous.Rest.CheckAsync("/sync"), await other.Rest.CheckAsync("/sync")) == (200, 503));
+            (await synchronous.Rest.CheckAsync("/sync"), await other.Rest.CheckAsync("/sync")) == (200, 503)
+        );
         Assert.Equal("1", await MetricAsync(synchronous, "patroni_sync_standby"));
         return (synchronous, other);
     }
@@ -184,20 +215,27 @@ public class Synchronous_replication : ClusterTest
     /// <summary>From now on this standby gets nothing, though its connection stands.</summary>
     private static async Task StopSendingAsync(AgentProcess leader, AgentProcess standby)
     {
-        var sender = await leader.QueryAsync($"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'");
-        Assert.True(LinuxProcesses.Send(int.Parse(sender!, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop));
+        var sender = await leader.QueryAsync(
+            $"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'"
+        );
+        Assert.True(
+            LinuxProcesses.Send(int.Parse(sender!, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop)
+        );
     }
 
-    private static async Task<long> ReceivedAsync(AgentProcess standby) => long.Parse(
-        (await standby.QueryAsync("SELECT (pg_last_wal_receive_lsn() - '0/0')::bigint"))!, System.Globalization.CultureInfo.InvariantCulture);
+    private static async Task<long> ReceivedAsync(AgentProcess standby) =>
+        long.Parse(
+            (await standby.QueryAsync("SELECT (pg_last_wal_receive_lsn() - '0/0')::bigint"))!,
+            System.Globalization.CultureInfo.InvariantCulture
+        );
 
     /// <summary>Waits until a row of the client waits for a standby.</summary>
     /// <returns>When that client connected.</returns>
-    private static Task<string> ClientWaitsAsync(AgentProcess leader, string connectedAfter = "-infinity") => Eventually.YieldsAsync(
-        "the client waits for a standby",
-        Soon,
-        () => leader.QueryAsync($"""
-            SELECT max(backend_start) FROM pg_stat_activity
-             WHERE wait_event = 'SyncRep' AND query LIKE '%{WriterClient.Table}%' AND backend_start > '{connectedAfter}'
-            """));
+    private static Task<string> ClientWaitsAsync(AgentProcess leader, string connectedAfter = "-infinity") =>
+        Eventually.YieldsAsync("the client waits for a standby", Soon, () => leader.QueryAsync(
+                $"""
+                SELECT max(backend_start) FROM pg_stat_activity
+                 WHERE wait_event = 'SyncRep' AND query LIKE '%{WriterClient.Table}%' AND backend_start > '{connectedAfter}'
+                """
+            ));
 }

@@ -14,7 +14,10 @@ public class The_REST_API : ClusterTest
         var leader = await StartAsync(new ClusterOptions { Nodes = 2, Witness = false });
         foreach (var path in (string[])["/patroni", "/cluster", "/metrics"])
         {
-            var load = await HttpLoad.RunAsync($"http://127.0.0.1:{leader.Configuration.RestPort}{path}", connections: 32);
+            var load = await HttpLoad.RunAsync(
+                $"http://127.0.0.1:{leader.Configuration.RestPort}{path}",
+                connections: 32
+            );
             Assert.Equal("", load.Errors);
             Measured.Note($"answers of {path} a second, on 32 connections", load.Rate, "at least 5000");
             Measured.Note($"answers of {path} on 32 connections, half of them within", load.Median, "3 ms");
@@ -24,7 +27,15 @@ public class The_REST_API : ClusterTest
     [Fact]
     public async Task Answers_health_checks_while_PostgreSQL_hangs_and_etcd_is_gone_and_clients_block_the_port()
     {
-        var leader = await StartAsync(new ClusterOptions { Witness = false, TtlSeconds = 30, LoopWaitSeconds = 10, RetryTimeoutSeconds = 10 });
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Witness = false,
+                TtlSeconds = 30,
+                LoopWaitSeconds = 10,
+                RetryTimeoutSeconds = 10,
+            }
+        );
         var url = $"http://127.0.0.1:{leader.Configuration.RestPort}/primary";
         var calm = await HttpLoad.RunAsync(url);
         Assert.Equal("", calm.Errors);
@@ -40,7 +51,11 @@ public class The_REST_API : ClusterTest
                 LinuxProcesses.Send(process.Pid, Signal.Stop);
             }
 
-            await using var clients = await HangingClients.ConnectAsync(leader.Configuration.RestPort, idle: 1000, dripping: 200);
+            await using var clients = await HangingClients.ConnectAsync(
+                leader.Configuration.RestPort,
+                idle: 1000,
+                dripping: 200
+            );
             Assert.Equal(200, await leader.Rest.CheckAsync("/primary"));
             var troubled = await HttpLoad.RunAsync(url);
             Measured.Note("health answers in trouble, a second", troubled.Rate, "none");

@@ -35,7 +35,8 @@ public class The_demo
                     ["HAAGENTCTL_BIN"] = CopyTo(folder, AgentBinaries.Ctl),
                     ["HAAGENT_TEST_ROOT"] = folder.Subfolder("run"),
                 },
-                unprivileged: true);
+                unprivileged: true
+            );
         }
         finally
         {
@@ -44,10 +45,15 @@ public class The_demo
 
         Assert.True(result.ExitCode == 0, result.Out + result.Err);
         Assert.Equal("", result.Err);
-        Assert.Equal(["a", "b", "c"], Found(result, @"^  (\w+): [1-9]\d* rows acknowledged, [1-9]\d* present, 0 lost$"));
+        Assert.Equal(
+            ["a", "b", "c"],
+            Found(result, @"^  (\w+): [1-9]\d* rows acknowledged, [1-9]\d* present, 0 lost$")
+        );
         Assert.Single(Found(result, "^  writable: ([abc])$"));
         Assert.Single(Found(result, "^(All of it held)"));
-        Assert.All(Found(result, @"(?:-p |127\.0\.0\.1:)(\d+)"), port => Assert.DoesNotContain(int.Parse(port, null), UsualPorts));
+        Assert.All(Found(result, @"(?:-p |127\.0\.0\.1:)(\d+)"), port =>
+            Assert.DoesNotContain(int.Parse(port, null), UsualPorts)
+        );
         Assert.Empty(LinuxProcesses.WorkingBelow(folder.Path));
         Assert.Empty(Directory.EnumerateFileSystemEntries(folder.File("run")));
     }

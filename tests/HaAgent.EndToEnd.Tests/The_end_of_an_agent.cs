@@ -20,7 +20,10 @@ public class The_end_of_an_agent : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         var interruption = writer.LongestInterruption().Length;
         Measured.Note("agent of the primary stopped, until the next row", interruption, "1 s; goal 0.4 s");
-        Assert.True(interruption < TimeSpan.FromSeconds(options.TtlSeconds) / 2, $"interrupted for {interruption}: nothing was handed over");
+        Assert.True(
+            interruption < TimeSpan.FromSeconds(options.TtlSeconds) / 2,
+            $"interrupted for {interruption}: nothing was handed over"
+        );
 
         Assert.Equal(0, exitCode);
         Assert.Empty(old.PostgresProcesses());
@@ -43,18 +46,24 @@ public class The_end_of_an_agent : ClusterTest
 
         await leader.KillAgentAsync();
         leader.Start();
-        await Eventually.HoldsAsync(
-            "the restarted agent says that it leads", Soon, async () => await leader.Rest.CheckAsync("/primary") == 200);
+        await Eventually.HoldsAsync("the restarted agent says that it leads", Soon, async () =>
+            await leader.Rest.CheckAsync("/primary") == 200
+        );
 
         // The same key, never free in between, and under a lease that is the new agent's own: nothing ends with the dead one's.
         var adopted = await Cluster.LeaderKeyAsync();
         Assert.Equal((key.Value, key.CreateRevision), (adopted.Value, adopted.CreateRevision));
         Assert.NotEqual(key.Lease, adopted.Lease);
-        await Eventually.HoldsAsync(
-            "the dead agent's lease has ended", Patience, async () => await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.Zero);
+        await Eventually.HoldsAsync("the dead agent's lease has ended", Patience, async () =>
+            await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.Zero
+        );
         await Cluster.Store.WaitForRenewalAsync(adopted, Soon);
         await writer.NextAcknowledgementAsync(Soon);
-        Measured.Note("agent killed and restarted, longest pause of a writer", writer.LongestInterruption().Length, "no gap");
+        Measured.Note(
+            "agent killed and restarted, longest pause of a writer",
+            writer.LongestInterruption().Length,
+            "no gap"
+        );
         Assert.Equal("", writer.Disturbance);
         Assert.Equal(postmaster, leader.PostmasterPid());
         Assert.Equal(leader.Name, (await Cluster.ReadStoreAsync("leader"))?.Value);

@@ -25,7 +25,11 @@ public class The_lease_guard : ClusterTest
         Assert.Equal(key, await Cluster.ReadStoreAsync("leader")); // its lease still held the key
         var successor = await Cluster.WaitForLeaderAsync(Patience, otherThan: old);
         await AssertWritableAsync(successor.Name);
-        Measured.Note("agent frozen: lease left by etcd's count when its PostgreSQL was gone", left, "the key is still there; etcd counts whole seconds");
+        Measured.Note(
+            "agent frozen: lease left by etcd's count when its PostgreSQL was gone",
+            left,
+            "the key is still there; etcd counts whole seconds"
+        );
 
         Send(old.Agent.Pid, Signal.Continue);
         await Cluster.WaitUntilStreamingAsync(old, Patience);
@@ -66,17 +70,20 @@ public class The_lease_guard : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
 
         Send(leader.Agent.Pid, Signal.Stop);
-        await Eventually.HoldsAsync("half of the lease has passed", Patience,
-            async () => await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.FromSeconds(10));
+        await Eventually.HoldsAsync("half of the lease has passed", Patience, async () =>
+            await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.FromSeconds(10)
+        );
         Send(leader.Agent.Pid, Signal.Continue);
         await Cluster.Store.WaitForRenewalAsync(key, Soon);
 
         await leader.KillAgentAsync();
         leader.Start();
-        await Eventually.HoldsAsync(
-            "the restarted agent says that it leads", Soon, async () => await leader.Rest.CheckAsync("/primary") == 200);
-        await Eventually.HoldsAsync(
-            "the dead agent's lease has ended", Patience, async () => await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.Zero);
+        await Eventually.HoldsAsync("the restarted agent says that it leads", Soon, async () =>
+            await leader.Rest.CheckAsync("/primary") == 200
+        );
+        await Eventually.HoldsAsync("the dead agent's lease has ended", Patience, async () =>
+            await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.Zero
+        );
         Assert.Equal(postmaster, leader.PostmasterPid());
         Assert.Equal(guard, Guard(leader));
         Assert.Equal("", writer.Disturbance);
@@ -98,8 +105,17 @@ public class The_lease_guard : ClusterTest
 
         Send(first, signal);
         await Eventually.HoldsAsync("another guard watches", Soon, () =>
-            Guards(leader).Any(pid => pid != first && leader.LastLog(100).Contains($"Lease guard started (pid {pid},", StringComparison.Ordinal)));
-        Measured.Note($"guard ended by {signal}, another one watched after", Clock.GetElapsedTime(began), "1 s; hanging 5 s more");
+            Guards(leader)
+                .Any(pid =>
+                    pid != first
+                    && leader.LastLog(100).Contains($"Lease guard started (pid {pid},", StringComparison.Ordinal)
+                )
+        );
+        Measured.Note(
+            $"guard ended by {signal}, another one watched after",
+            Clock.GetElapsedTime(began),
+            "1 s; hanging 5 s more"
+        );
         await Eventually.HoldsAsync("the first is gone", Soon, () => !LinuxProcesses.IsAlive(first));
 
         // The new one guards: an agent frozen now does not outlive its lease.
@@ -113,11 +129,19 @@ public class The_lease_guard : ClusterTest
     [Fact]
     public async Task That_was_left_in_another_run_directory_counts_until_a_lease_is_confirmed()
     {
-        var leader = await StartAsync(new ClusterOptions { TtlSeconds = 30, LoopWaitSeconds = 10, RetryTimeoutSeconds = 10 });
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                TtlSeconds = 30,
+                LoopWaitSeconds = 10,
+                RetryTimeoutSeconds = 10,
+            }
+        );
         var key = await Cluster.LeaderKeyAsync();
         await leader.KillAgentAsync();
-        await Eventually.HoldsAsync("the dead agent's lease has little left", Patience,
-            async () => await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.FromSeconds(9));
+        await Eventually.HoldsAsync("the dead agent's lease has little left", Patience, async () =>
+            await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.FromSeconds(9)
+        );
         var since = Clock.GetTimestamp();
         var left = await Cluster.Store.LeaseLeftAsync(key) + TimeSpan.FromSeconds(1); // etcd tells whole seconds, rounded down
         await Cluster.Store.KillAllAsync();
@@ -125,21 +149,28 @@ public class The_lease_guard : ClusterTest
         // It finds no deadline there, and would give what it finds running ten seconds.
         var elsewhere = Directory.CreateDirectory(Path.Combine(leader.Folder, "another run")).FullName;
         ServiceUser.Own(elsewhere);
-        leader.WriteConfiguration(leader.Configuration with
-        {
-            MoreLocal = new JsonObject { ["haagent"] = new JsonObject { ["run_dir"] = elsewhere } },
-        });
+        leader.WriteConfiguration(
+            leader.Configuration with
+            {
+                MoreLocal = new JsonObject { ["haagent"] = new JsonObject { ["run_dir"] = elsewhere } },
+            }
+        );
         leader.Start();
-        await Eventually.HoldsAsync("the agent has found its primary", Soon,
-            () => leader.LastLog(500).Contains("deadline left by a predecessor: False", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the agent has found its primary", Soon, () =>
+            leader.LastLog(500).Contains("deadline left by a predecessor: False", StringComparison.Ordinal)
+        );
         await ServerHasEndedAsync(leader);
-        Assert.True(Clock.GetElapsedTime(since) < left, $"writable for {Clock.GetElapsedTime(since)} under a lease that had {left} left");
+        Assert.True(
+            Clock.GetElapsedTime(since) < left,
+            $"writable for {Clock.GetElapsedTime(since)} under a lease that had {left} left"
+        );
 
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();
         await Cluster.WaitForLeaderAsync(Patience);
-        await Eventually.HoldsAsync("one guard is left on every node, of its own agent", Patience,
-            () => Guards(leader).Count == 0 && Guards(leader, elsewhere).Count == 1);
+        await Eventually.HoldsAsync("one guard is left on every node, of its own agent", Patience, () =>
+            Guards(leader).Count == 0 && Guards(leader, elsewhere).Count == 1
+        );
         await AssertOneWriterAtMostAsync();
     }
 
@@ -154,7 +185,9 @@ public class The_lease_guard : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
 
         await leader.KillAgentAsync();
-        await Eventually.HoldsAsync("the dead agent's key is gone", Patience, async () => await Cluster.ReadStoreAsync("leader") is null);
+        await Eventually.HoldsAsync("the dead agent's key is gone", Patience, async () =>
+            await Cluster.ReadStoreAsync("leader") is null
+        );
         await writer.NextAcknowledgementAsync(Soon);
         Assert.Equal(postmaster, leader.PostmasterPid());
         Assert.Equal("", writer.Disturbance);
@@ -167,7 +200,14 @@ public class The_lease_guard : ClusterTest
         var old = await StartAsync(new ClusterOptions());
         var candidate = Cluster.Nodes.First(n => n != old);
         await Cluster.WaitForReplicasAsync(2, Patience);
-        var done = await Cluster.Ctl.RunAsync(["switchover", "--leader", old.Name, "--candidate", candidate.Name, "--force"]);
+        var done = await Cluster.Ctl.RunAsync([
+            "switchover",
+            "--leader",
+            old.Name,
+            "--candidate",
+            candidate.Name,
+            "--force",
+        ]);
         Assert.Equal(0, done.ExitCode);
         await Cluster.WaitUntilStreamingAsync(old, Patience);
 
@@ -180,16 +220,24 @@ public class The_lease_guard : ClusterTest
         Assert.Empty(Guards(old));
     }
 
-    private static void Send(int pid, Signal signal) => Assert.True(LinuxProcesses.Send(pid, signal), $"no process {pid}");
+    private static void Send(int pid, Signal signal) =>
+        Assert.True(LinuxProcesses.Send(pid, signal), $"no process {pid}");
 
-    private static Task ServerHasEndedAsync(AgentProcess node) => Eventually.HoldsAsync(
-        $"no process of PostgreSQL is left on {node.Name}", Patience, () => node.PostgresProcesses().Count == 0);
+    private static Task ServerHasEndedAsync(AgentProcess node) =>
+        Eventually.HoldsAsync($"no process of PostgreSQL is left on {node.Name}", Patience, () =>
+            node.PostgresProcesses().Count == 0
+        );
 
     private static int Guard(AgentProcess node) => Assert.Single(Guards(node));
 
     /// <summary>By its command line, <c>haagent guard FILE</c>, with the file in the node's run directory.</summary>
     private static IReadOnlyList<int> Guards(AgentProcess node, string? runFolder = null) =>
-        [.. LinuxProcesses.WorkingBelow(node.Folder)
-            .Where(p => p.Title.Contains($" guard {runFolder ?? node.Configuration.RunFolder}/", StringComparison.Ordinal))
-            .Select(p => p.Pid)];
+        [
+            .. LinuxProcesses
+                .WorkingBelow(node.Folder)
+                .Where(p =>
+                    p.Title.Contains($" guard {runFolder ?? node.Configuration.RunFolder}/", StringComparison.Ordinal)
+                )
+                .Select(p => p.Pid),
+        ];
 }

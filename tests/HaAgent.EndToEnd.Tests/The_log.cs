@@ -20,32 +20,43 @@ public class The_log : ClusterTest
         await Cluster.StartAgentsAsync();
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
-        await Eventually.HoldsAsync("lines are dropped, and counted", Patience, async () => !(await Node.Rest.GetAsync("/metrics")).Body.Contains(
-            "haagent_log_records_lost_total{scope=\"batman\",name=\"a\"} 0\n", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("lines are dropped, and counted", Patience, async () =>
+            !(await Node.Rest.GetAsync("/metrics")).Body.Contains(
+                "haagent_log_records_lost_total{scope=\"batman\",name=\"a\"} 0\n",
+                StringComparison.Ordinal
+            )
+        );
 
         var full = TempFolder.CreateIn(Node.Folder, "full");
         var file = Path.Combine(full, "patroni.log");
         File.CreateSymbolicLink(file, "/dev/full");
         Configure(full);
         Assert.True(Node.Agent.Send(Signal.Hangup));
-        await Eventually.HoldsAsync("it goes to standard error meanwhile", Patience, () => IsAHeartbeat(Node.LastLog(1)));
+        await Eventually.HoldsAsync("it goes to standard error meanwhile", Patience, () =>
+            IsAHeartbeat(Node.LastLog(1))
+        );
         Assert.Contains("No space left on device", Node.LastLog(1000), StringComparison.Ordinal);
 
         File.Delete(file);
-        await Eventually.HoldsAsync("it goes on in the file", Patience, () => File.Exists(file) && File.ReadLines(file).Any(IsAHeartbeat));
-        await Eventually.HoldsAsync(
-            "it says that it lacks something",
-            Patience,
-            () => File.ReadLines(file).Any(line => line.Contains("QueueHandler has lost", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("it goes on in the file", Patience, () =>
+            File.Exists(file) && File.ReadLines(file).Any(IsAHeartbeat)
+        );
+        await Eventually.HoldsAsync("it says that it lacks something", Patience, () =>
+            File.ReadLines(file).Any(line => line.Contains("QueueHandler has lost", StringComparison.Ordinal))
+        );
 
         // What the kernel sends to a process whose file has reached the limit; its default is the end.
         // By the program: the postmaster's command line names the run's folder, which may be called so too.
-        var processes = LinuxProcesses.WorkingBelow(Node.Folder)
-            .Where(p => p.ProgramName is "haagent" or "haagent-guard").ToList();
+        var processes = LinuxProcesses
+            .WorkingBelow(Node.Folder)
+            .Where(p => p.ProgramName is "haagent" or "haagent-guard")
+            .ToList();
         Assert.Equal(2, processes.Count); // the agent and its lease guard
         Assert.All(processes, process => Assert.True(LinuxProcesses.Send(process.Pid, Signal.FileTooLarge)));
         var lines = File.ReadLines(file).Count();
-        await Eventually.HoldsAsync("the agent goes on", Patience, () => File.ReadLines(file).Skip(lines).Any(IsAHeartbeat));
+        await Eventually.HoldsAsync("the agent goes on", Patience, () =>
+            File.ReadLines(file).Skip(lines).Any(IsAHeartbeat)
+        );
         Assert.All(processes, process => Assert.True(LinuxProcesses.IsAlive(process.Pid), process.Title));
 
         Assert.Equal("", writer.Disturbance);
@@ -54,12 +65,27 @@ public class The_log : ClusterTest
 
     private AgentProcess Node => Cluster.Nodes[0];
 
-    private void Configure(string folder) => Node.WriteConfiguration(Node.Configuration with
-    {
-        MoreLocal = new JsonObject { ["log"] = new JsonObject { ["type"] = "json", ["dir"] = folder, ["max_queue_size"] = 5 } },
-    });
+    private void Configure(string folder) =>
+        Node.WriteConfiguration(
+            Node.Configuration with
+            {
+                MoreLocal = new JsonObject
+                {
+                    ["log"] = new JsonObject
+                    {
+                        ["type"] = "json",
+                        ["dir"] = folder,
+                        ["max_queue_size"] = 5,
+                    },
+                },
+            }
+        );
 
     private static bool IsAHeartbeat(string line) =>
-        line is ['{', .., '}'] && JsonNode.Parse(line) is { } json && (string?)json["rule_id"] == "P90" && (string?)json["reason_id"] == "Steady"
-            && (int?)json["event_id"] == 1001 && (string?)json["message"] == "no action. I am (a), the leader with the lock";
+        line is ['{', .., '}']
+        && JsonNode.Parse(line) is { } json
+        && (string?)json["rule_id"] == "P90"
+        && (string?)json["reason_id"] == "Steady"
+        && (int?)json["event_id"] == 1001
+        && (string?)json["message"] == "no action. I am (a), the leader with the lock";
 }

@@ -58,14 +58,18 @@ public class The_published_files : ClusterTest
     private static async Task HeartbeatAsync(AgentProcess leader, int count)
     {
         var goal = Heartbeats() + count;
-        await Eventually.HoldsAsync($"{leader.Name} has completed {count} more cycles", Patience, () => Heartbeats() >= goal);
+        await Eventually.HoldsAsync($"{leader.Name} has completed {count} more cycles", Patience, () =>
+            Heartbeats() >= goal
+        );
 
-        int Heartbeats() => File.ReadLines(leader.LogFile).Count(line => line.Contains("no action. I am (", StringComparison.Ordinal));
+        int Heartbeats() =>
+            File.ReadLines(leader.LogFile).Count(line => line.Contains("no action. I am (", StringComparison.Ordinal));
     }
 
     private static double ResidentMebibytes(int pid)
     {
         var line = File.ReadLines($"/proc/{pid}/status").First(l => l.StartsWith("VmRSS:", StringComparison.Ordinal));
-        return double.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture) / 1024;
+        return double.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture)
+            / 1024;
     }
 }

@@ -10,8 +10,10 @@ namespace HaAgent.EndToEnd.Tests;
 /// </summary>
 public sealed class The_server_of_another_place : ClusterTest
 {
-    private static readonly int Rounds =
-        int.Parse(Environment.GetEnvironmentVariable("HAAGENT_TEST_ROUNDS") ?? "3", System.Globalization.CultureInfo.InvariantCulture);
+    private static readonly int Rounds = int.Parse(
+        Environment.GetEnvironmentVariable("HAAGENT_TEST_ROUNDS") ?? "3",
+        System.Globalization.CultureInfo.InvariantCulture
+    );
 
     private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(5);
 
@@ -21,14 +23,24 @@ public sealed class The_server_of_another_place : ClusterTest
         await PrepareAsync(new ClusterOptions { Nodes = 1, Witness = false });
         var node = Cluster.Nodes[0];
         var old = Path.Combine(node.Folder, "old");
-        (await Command.RunAsync(
-            Path.Combine(node.Configuration.BinFolder, "initdb"), ["--pgdata", old, "--no-sync", "--username=postgres"], Patience, unprivileged: true)).OrThrow();
+        (
+            await Command.RunAsync(
+                Path.Combine(node.Configuration.BinFolder, "initdb"),
+                ["--pgdata", old, "--no-sync", "--username=postgres"],
+                Patience,
+                unprivileged: true
+            )
+        ).OrThrow();
         var folder = ServiceUser.CreateFolder(
-            Path.Combine(node.Folder, "conf"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        node.WriteConfiguration(node.Configuration with
-        {
-            MoreLocal = new JsonObject { ["postgresql"] = new JsonObject { ["config_dir"] = folder } },
-        });
+            Path.Combine(node.Folder, "conf"),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        );
+        node.WriteConfiguration(
+            node.Configuration with
+            {
+                MoreLocal = new JsonObject { ["postgresql"] = new JsonObject { ["config_dir"] = folder } },
+            }
+        );
         Lead(folder, old);
         using var watched = new OldPlace(old);
         var random = new Random();
@@ -46,10 +58,17 @@ public sealed class The_server_of_another_place : ClusterTest
 
             await StartedAgainAsync(node, LongestRound * random.NextDouble());
             await node.KillAgentAsync();
-            Assert.True(watched.Writable == TimeSpan.Zero, $"round {round}: the server of the old place was writable for {watched.Writable}");
+            Assert.True(
+                watched.Writable == TimeSpan.Zero,
+                $"round {round}: the server of the old place was writable for {watched.Writable}"
+            );
         }
 
-        Measured.Note($"{Rounds} rounds with a configuration that leads to another server: writable there without the leader key", watched.Writable, "0 s");
+        Measured.Note(
+            $"{Rounds} rounds with a configuration that leads to another server: writable there without the leader key",
+            watched.Writable,
+            "0 s"
+        );
         Assert.False(File.Exists(Path.Combine(old, "postmaster.opts")), "a server was started in the old place");
         Assert.Contains($"sets data_directory = '{old}'", node.LastLog(1000), StringComparison.Ordinal);
 
@@ -71,8 +90,7 @@ public sealed class The_server_of_another_place : ClusterTest
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(10), TestContext.Current.CancellationToken); // the time that a round lasts
-        }
-        while (Stopwatch.GetElapsedTime(began) < during);
+        } while (Stopwatch.GetElapsedTime(began) < during);
     }
 
     /// <summary>The line that Debian's tools write, in the file that PostgreSQL reads: the agent renames it with its first start.</summary>
@@ -127,8 +145,11 @@ public sealed class The_server_of_another_place : ClusterTest
         {
             try
             {
-                return File.Exists(_pidFile) && File.ReadAllLines(_pidFile) is [var pid, .., var status] && status.Trim() == "ready"
-                    && int.TryParse(pid, out var number) && LinuxProcesses.IsAlive(number);
+                return File.Exists(_pidFile)
+                    && File.ReadAllLines(_pidFile) is [var pid, .., var status]
+                    && status.Trim() == "ready"
+                    && int.TryParse(pid, out var number)
+                    && LinuxProcesses.IsAlive(number);
             }
             catch (IOException)
             {

@@ -33,9 +33,9 @@ public sealed class The_service_manager : ClusterTest
         Assert.True(manager.Taken[0].Is("WATCHDOG"), manager.Taken[0].ToString());
         Assert.Equal(503, await Node.Rest.CheckAsync("/primary"));
 
-        await manager.NextAsync(
-            "its role", ready.Order, Patience,
-            n => n["STATUS"] == $"primary, running: no action. I am ({Node.Name}), the leader with the lock");
+        await manager.NextAsync("its role", ready.Order, Patience, n =>
+            n["STATUS"] == $"primary, running: no action. I am ({Node.Name}), the leader with the lock"
+        );
         Assert.Single(manager.Taken, n => n.Is("READY"));
         await AssertWritableAsync(Node.Name);
         Assert.Equal([], VariablesOfPostgres("NOTIFY_SOCKET", "WATCHDOG_USEC"));
@@ -50,15 +50,15 @@ public sealed class The_service_manager : ClusterTest
         Cluster.Nodes[0].Start(first.Environment(WatchdogSec));
         await Cluster.WaitForLeaderAsync(Cluster.Nodes[0], Patience);
         Cluster.Nodes[1].Start(second.Environment(WatchdogSec));
-        await second.NextAsync(
-            "that it follows", 0, Patience,
-            n => n["STATUS"] == "replica, running: no action. I am (b), a secondary, and following a leader (a)");
+        await second.NextAsync("that it follows", 0, Patience, n =>
+            n["STATUS"] == "replica, running: no action. I am (b), a secondary, and following a leader (a)"
+        );
 
         var mark = second.Count;
         Assert.Equal(0, await Cluster.Nodes[0].StopAsync(Patience));
-        await second.NextAsync(
-            "that it leads", mark, Patience,
-            n => n["STATUS"] == "primary, running: no action. I am (b), the leader with the lock");
+        await second.NextAsync("that it leads", mark, Patience, n =>
+            n["STATUS"] == "primary, running: no action. I am (b), the leader with the lock"
+        );
         await AssertWritableAsync("b");
     }
 
@@ -77,8 +77,9 @@ public sealed class The_service_manager : ClusterTest
         await AssertReloadAsync(manager);
 
         Cluster.Store.StartAll();
-        await manager.NextAsync(
-            "that it leads", ready.Order, Patience, n => n["STATUS"]?.Contains("the leader with the lock", StringComparison.Ordinal) == true);
+        await manager.NextAsync("that it leads", ready.Order, Patience, n =>
+            n["STATUS"]?.Contains("the leader with the lock", StringComparison.Ordinal) == true
+        );
         Assert.Equal(2, manager.Taken.Count(n => n.Is("READY")));
         await AssertWritableAsync(Node.Name);
     }
@@ -103,7 +104,9 @@ public sealed class The_service_manager : ClusterTest
         await AssertSignsOfLifeAsync(manager, 5);
 
         // The lease has run out: this node writes no more, and is as alive as before.
-        await Eventually.HoldsAsync("the node is not writable any more", Patience, async () => !await Node.IsWritableAsync());
+        await Eventually.HoldsAsync("the node is not writable any more", Patience, async () =>
+            !await Node.IsWritableAsync()
+        );
         await AssertSignsOfLifeAsync(manager, 5);
         Assert.True(Node.IsRunning);
     }
@@ -114,8 +117,12 @@ public sealed class The_service_manager : ClusterTest
     {
         var began = TimeProvider.System.GetTimestamp();
         var refused = await Command.RunAsync(
-            AgentBinaries.Agent, ["/no/such/file.yml"], Soon,
-            environment: new Dictionary<string, string?> { ["NOTIFY_SOCKET"] = "/no/such/socket" }, unprivileged: true);
+            AgentBinaries.Agent,
+            ["/no/such/file.yml"],
+            Soon,
+            environment: new Dictionary<string, string?> { ["NOTIFY_SOCKET"] = "/no/such/socket" },
+            unprivileged: true
+        );
 
         Assert.Equal(1, refused.ExitCode);
         Assert.InRange(TimeProvider.System.GetElapsedTime(began).TotalSeconds, 2, Soon.TotalSeconds);
@@ -167,7 +174,8 @@ public sealed class The_service_manager : ClusterTest
             "The service manager ends this agent when 15 s pass without a completed turn, but with loop_wait = 10 s turns may "
                 + "be that far apart: set WatchdogSec= of the unit to 20 s or more",
             await File.ReadAllTextAsync(Node.LogFile, TestContext.Current.CancellationToken),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     private AgentProcess Node => Cluster.Nodes[0];
@@ -177,8 +185,9 @@ public sealed class The_service_manager : ClusterTest
     private static async Task AssertSignsOfLifeAsync(NotifySocket manager, int count)
     {
         var mark = manager.Count;
-        await Eventually.HoldsAsync(
-            $"{count} more turns are told", Patience, () => manager.Taken.Skip(mark).Count(n => n.Is("WATCHDOG")) >= count);
+        await Eventually.HoldsAsync($"{count} more turns are told", Patience, () =>
+            manager.Taken.Skip(mark).Count(n => n.Is("WATCHDOG")) >= count
+        );
     }
 
     /// <returns>The word that the reload has ended.</returns>
@@ -200,6 +209,8 @@ public sealed class The_service_manager : ClusterTest
         var postmaster = Node.PostmasterPid() ?? throw new InvalidOperationException("No server runs.");
         var variables = File.ReadAllText($"/proc/{postmaster}/environ").Split('\0');
         Assert.Contains(variables, variable => variable.StartsWith("PATH=", StringComparison.Ordinal));
-        return names.Where(name => variables.Any(variable => variable.StartsWith(name + "=", StringComparison.Ordinal)));
+        return names.Where(name =>
+            variables.Any(variable => variable.StartsWith(name + "=", StringComparison.Ordinal))
+        );
     }
 }

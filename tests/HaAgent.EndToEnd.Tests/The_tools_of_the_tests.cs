@@ -10,11 +10,20 @@ public class The_tools_of_the_tests
 {
     [Fact]
     public void The_witness_accepts_one_writer_after_the_other() =>
-        Assert.Empty(WriterWitness.ViolationsIn([Write("a", 1, 10, 20), Write("a", 1, 30, 40), Write("b", 2, 35, 60), Write("b", 2, 70, 80)]));
+        Assert.Empty(
+            WriterWitness.ViolationsIn([
+                Write("a", 1, 10, 20),
+                Write("a", 1, 30, 40),
+                Write("b", 2, 35, 60),
+                Write("b", 2, 70, 80),
+            ])
+        );
 
     [Fact]
     public void The_witness_sees_a_writer_that_went_on_after_its_successor_had_begun() =>
-        Assert.Single(WriterWitness.ViolationsIn([Write("a", 1, 10, 20), Write("b", 2, 30, 40), Write("a", 1, 50, 60)]));
+        Assert.Single(
+            WriterWitness.ViolationsIn([Write("a", 1, 10, 20), Write("b", 2, 30, 40), Write("a", 1, 50, 60)])
+        );
 
     [Fact]
     public void The_witness_sees_two_writers_on_one_timeline() =>
@@ -25,7 +34,16 @@ public class The_tools_of_the_tests
     {
         // Both write from second 2 to second 3. Node a is down while b writes from second 3 to second 5.
         (string Node, long Second)[] writes =
-            [("a", 1), ("a", 2), ("b", 2), ("a", 3), ("b", 3), ("b", 4), ("b", 5), ("a", 6)];
+        [
+            ("a", 1),
+            ("a", 2),
+            ("b", 2),
+            ("a", 3),
+            ("b", 3),
+            ("b", 4),
+            ("b", 5),
+            ("a", 6),
+        ];
         var second = TimeProvider.System.TimestampFrequency;
 
         var time = WriterWitness.TimeWithTwoWriters([.. writes.Select(w => Write(w.Node, 1, 0, w.Second * second))]);
@@ -62,14 +80,17 @@ public class The_tools_of_the_tests
             {
                 LogFile = folder.File("out.log"),
                 WorkingFolder = folder.Path,
-            });
-        await Eventually.HoldsAsync(
-            "the child has written what it was given", TimeSpan.FromSeconds(5), () => child.LastOutput() == "it's \"quoted\" $HOME");
+            }
+        );
+        await Eventually.HoldsAsync("the child has written what it was given", TimeSpan.FromSeconds(5), () =>
+            child.LastOutput() == "it's \"quoted\" $HOME"
+        );
         Assert.Equal(2, LinuxProcesses.WorkingBelow(folder.Path).Count);
 
         child.Freeze();
-        await Eventually.HoldsAsync(
-            "every process of the child stands still", TimeSpan.FromSeconds(5), () => LinuxProcesses.OfSession(child.Pid).All(p => p.State == 'T'));
+        await Eventually.HoldsAsync("every process of the child stands still", TimeSpan.FromSeconds(5), () =>
+            LinuxProcesses.OfSession(child.Pid).All(p => p.State == 'T')
+        );
         await child.KillSessionAsync();
         Assert.Empty(LinuxProcesses.WorkingBelow(folder.Path));
         Assert.Equal(137, child.ExitCode);
@@ -80,8 +101,9 @@ public class The_tools_of_the_tests
     {
         await using var store = await EtcdServers.StartAsync(new() { Members = 3 });
         await (await store.LeaderAsync()).KillAsync();
-        await Eventually.HoldsAsync(
-            "a linearizable read is answered", TimeSpan.FromSeconds(15), async () => await store.ReadAsync("/nothing") is null);
+        await Eventually.HoldsAsync("a linearizable read is answered", TimeSpan.FromSeconds(15), async () =>
+            await store.ReadAsync("/nothing") is null
+        );
         store.StartAll();
         await store.WaitUntilHealthyAsync();
     }
@@ -89,8 +111,9 @@ public class The_tools_of_the_tests
     [Fact]
     public async Task A_condition_that_never_holds_is_reported_in_its_own_words()
     {
-        var e = await Assert.ThrowsAsync<TimeoutException>(
-            () => Eventually.HoldsAsync("pigs fly", TimeSpan.FromMilliseconds(50), () => false));
+        var e = await Assert.ThrowsAsync<TimeoutException>(() =>
+            Eventually.HoldsAsync("pigs fly", TimeSpan.FromMilliseconds(50), () => false)
+        );
         Assert.Contains("pigs fly", e.Message, StringComparison.Ordinal);
     }
 

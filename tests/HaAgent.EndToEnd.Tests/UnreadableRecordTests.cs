@@ -47,7 +47,8 @@ public class UnreadableRecordTests : ClusterTest
         // Two names that are not UTF-8, and that a lenient decoder takes for the same name.
         foreach (var lastByte in (string[])["376", "377"])
         {
-            var put = $"etcdctl --endpoints {Cluster.Store.Hosts} put "
+            var put =
+                $"etcdctl --endpoints {Cluster.Store.Hosts} put "
                 + $"\"$(printf '/service/{Cluster.Scope}/members/\\{lastByte}')\" {{}}";
             using var shell = System.Diagnostics.Process.Start("sh", ["-c", put + " >/dev/null"]);
             await shell.WaitForExitAsync(TestContext.Current.CancellationToken);
@@ -76,8 +77,9 @@ public class UnreadableRecordTests : ClusterTest
 
         foreach (var (key, value) in records)
         {
-            await Eventually.HoldsAsync(
-                $"{key} is rewritten", Patience, async () => (await Cluster.ReadStoreAsync(key))?.Value != value);
+            await Eventually.HoldsAsync($"{key} is rewritten", Patience, async () =>
+                (await Cluster.ReadStoreAsync(key))?.Value != value
+            );
         }
     }
 
@@ -89,10 +91,9 @@ public class UnreadableRecordTests : ClusterTest
         Assert.DoesNotContain('\u001b', list);
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync(
-                $"{node.Name} counts the five records without an owner",
-                Soon,
-                async () => await MetricAsync(node, "haagent_unreadable_records") == "5");
+            await Eventually.HoldsAsync($"{node.Name} counts the five records without an owner", Soon, async () =>
+                await MetricAsync(node, "haagent_unreadable_records") == "5"
+            );
             var log = await File.ReadAllLinesAsync(node.LogFile, TestContext.Current.CancellationToken);
             Assert.Single(log, line => line.Contains("DCS record members/ghost is unreadable"));
             Assert.DoesNotContain(log, line => line.StartsWith("forged", StringComparison.Ordinal));
@@ -109,11 +110,10 @@ public class UnreadableRecordTests : ClusterTest
         Assert.Equal("{}", (await Cluster.ReadStoreAsync("failover"))?.Value);
     }
 
-    private Task WaitUntilSynchronousAsync(AgentProcess replica) => Eventually.HoldsAsync(
-        $"/sync names {replica.Name}",
-        Patience,
-        async () => (await Cluster.ReadStoreAsync("sync"))?.Value.Contains($"\"sync_standby\":\"{replica.Name}\"")
-            == true);
+    private Task WaitUntilSynchronousAsync(AgentProcess replica) =>
+        Eventually.HoldsAsync($"/sync names {replica.Name}", Patience, async () =>
+            (await Cluster.ReadStoreAsync("sync"))?.Value.Contains($"\"sync_standby\":\"{replica.Name}\"") == true
+        );
 
     private Task WriteAsync(string key, string value) =>
         Cluster.Store.WriteAsync($"/service/{Cluster.Scope}/{key}", value);

@@ -31,7 +31,9 @@ public sealed class A_guard_that_has_fired : GuardOnAThread
         _word.TryArm(1, margin: 4, leaseId: 1);
         _agent.Kill();
         Begin();
-        await WaitUntil("two rounds are over", () => !_triedAt.IsEmpty && _triedAt.Last() > _triedAt.First() + (2 * Second) && Says("cannot be ended yet") > 0);
+        await WaitUntil("two rounds are over", () =>
+            !_triedAt.IsEmpty && _triedAt.Last() > _triedAt.First() + (2 * Second) && Says("cannot be ended yet") > 0
+        );
         var tries = _triedAt.ToArray();
         Assert.InRange(tries.Count(at => at < tries[0] + Second), 1, 20); // one round
         Assert.Equal(WordState.Fired, _word.State);

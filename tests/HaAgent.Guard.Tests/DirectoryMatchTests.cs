@@ -91,7 +91,8 @@ public sealed class DirectoryMatchTests : IDisposable
             "the server runs",
             Soon,
             () => new FileInfo($"/proc/{pid}/exe").LinkTarget == _ours.Binary,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         return pid;
     }
 }

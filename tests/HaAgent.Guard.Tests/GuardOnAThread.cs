@@ -58,7 +58,8 @@ public abstract class GuardOnAThread : IDisposable
 
     private protected string Journal => File.ReadAllText(JournalFile);
 
-    private protected int Says(string sentence) => File.ReadLines(JournalFile).Count(line => line.Contains(sentence, StringComparison.Ordinal));
+    private protected int Says(string sentence) =>
+        File.ReadLines(JournalFile).Count(line => line.Contains(sentence, StringComparison.Ordinal));
 
     /// <summary>While the disk hangs no signal ends anybody.</summary>
     private bool MayKill()
@@ -73,7 +74,13 @@ public abstract class GuardOnAThread : IDisposable
 
     private protected void Begin(SafeHandle? journal = null)
     {
-        var loop = new GuardLoop(_word, _server, _timer, _knocks, new GuardJournal((int)(journal ?? _journal).DangerousGetHandle()));
+        var loop = new GuardLoop(
+            _word,
+            _server,
+            _timer,
+            _knocks,
+            new GuardJournal((int)(journal ?? _journal).DangerousGetHandle())
+        );
         _thread = new Thread(() =>
         {
             loop.Rehearse();

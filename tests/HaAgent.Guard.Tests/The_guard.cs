@@ -16,7 +16,10 @@ public sealed class The_guard : GuardOnAThread
         _word.WatchedBy(pid: 1);
         Ended();
         Assert.Equal(0, _allocated);
-        Assert.Matches(@"the lease was not renewed in time, .* was (killed|stopped) \(.*begun \d+ ms after the deadline, gone after \d+ ms\)", Journal);
+        Assert.Matches(
+            @"the lease was not renewed in time, .* was (killed|stopped) \(.*begun \d+ ms after the deadline, gone after \d+ ms\)",
+            Journal
+        );
     }
 
     [Fact]

@@ -23,8 +23,18 @@ public class A_base_backup_that_was_interrupted
         Assert.Equal(2, tools.Count); // the second one receives WAL
         Send(tools.Min(), PidFd.SigKill);
 
-        await Eventually.HoldsAsync("no tool of the first try is left", TestServer.Soon, () => !ToolsOf(b).Exists(tools.Contains), TestServer.Stop);
-        await Eventually.HoldsAsync("the second try has begun", TestServer.Soon, () => ToolsOf(b).Count > 0, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "no tool of the first try is left",
+            TestServer.Soon,
+            () => !ToolsOf(b).Exists(tools.Contains),
+            TestServer.Stop
+        );
+        await Eventually.HoldsAsync(
+            "the second try has begun",
+            TestServer.Soon,
+            () => ToolsOf(b).Count > 0,
+            TestServer.Stop
+        );
         TestServer.Succeeds(await copying);
         await b.StartAsync(asPrimary: false, a.Upstream);
     }
@@ -33,18 +43,28 @@ public class A_base_backup_that_was_interrupted
     public async Task By_the_end_of_the_leader_leaves_nothing_that_could_be_started()
     {
         await using var a = await TestServer.PrimaryAsync();
-        var (from, to) = (await Links_of_a_data_directory.NewTablespaceAsync(a, "one"), Path.Combine(a.Folder, "one of b"));
+        var (from, to) = (
+            await Links_of_a_data_directory.NewTablespaceAsync(a, "one"),
+            Path.Combine(a.Folder, "one of b")
+        );
         await using var b = await TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
         {
             Slowly(configuration);
-            configuration["postgresql"]!["basebackup"]!.AsArray().Add(new JsonObject { ["tablespace-mapping"] = $"{from}={to}" });
+            configuration["postgresql"]!["basebackup"]!
+                .AsArray()
+                .Add(new JsonObject { ["tablespace-mapping"] = $"{from}={to}" });
         });
         var copying = b.Server.CloneAsync(new(a.Upstream), TestServer.Stop);
         await NearItsEndAsync(b);
         a.Server.Kill();
 
         Assert.False((await copying).Done);
-        await Eventually.HoldsAsync("the directory is empty", TestServer.Soon, () => b.Server.Latest.Directory is DataDirectory.Empty, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the directory is empty",
+            TestServer.Soon,
+            () => b.Server.Latest.Directory is DataDirectory.Empty,
+            TestServer.Stop
+        );
         Assert.Empty(Directory.EnumerateFileSystemEntries(to)); // pg_basebackup leaves it full, and then refuses it
         await a.StartAsync(asPrimary: true);
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
@@ -60,12 +80,20 @@ public class A_base_backup_that_was_interrupted
         await using var b = await TestServer.OpenAsync("b", Slowly, folder: a.Folder);
         await b.RestartAgentAsync(async () =>
         {
-            await File.WriteAllTextAsync(b.Options.DataDirectory + ".haagent-creating", "basebackup\n", TestServer.Stop);
+            await File.WriteAllTextAsync(
+                b.Options.DataDirectory + ".haagent-creating",
+                "basebackup\n",
+                TestServer.Stop
+            );
             var start = new ProcessStartInfo(Path.Combine(PostgresInstallation.BinDirectory, "pg_basebackup"))
             {
                 ArgumentList =
                 {
-                    $"--pgdata={b.Options.DataDirectory}", "--wal-method=stream", "--checkpoint=fast", "--max-rate=8M", "--no-password",
+                    $"--pgdata={b.Options.DataDirectory}",
+                    "--wal-method=stream",
+                    "--checkpoint=fast",
+                    "--max-rate=8M",
+                    "--no-password",
                     $"--dbname=host=127.0.0.1 port={a.Options.Port} user=postgres",
                 },
             };
@@ -75,7 +103,10 @@ public class A_base_backup_that_was_interrupted
         });
 
         Assert.Empty(ToolsOf(b));
-        Assert.True(b.Server.Latest.Directory is DataDirectory.Empty or DataDirectory.Initialized { Unfinished: true }, $"{b.Server.Latest.Directory}");
+        Assert.True(
+            b.Server.Latest.Directory is DataDirectory.Empty or DataDirectory.Initialized { Unfinished: true },
+            $"{b.Server.Latest.Directory}"
+        );
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
         await b.StartAsync(asPrimary: false, a.Upstream);
     }
@@ -105,8 +136,18 @@ public class A_base_backup_that_was_interrupted
     [InlineData("/srv/a", "/mnt/a")]
     [InlineData("/srv/a=b", "/mnt/a=b")]
     [InlineData("/srv/c", "/srv/c")]
-    public void Has_its_tablespaces_where_the_options_lead_them(string location, string expected) => Assert.Equal(expected, CopiedTablespaces.Mapped(
-        ["--checkpoint=fast", "--tablespace-mapping=/srv/a=/mnt/a/", @"--tablespace-mapping=/srv/a\=b=/mnt/a\=b"], location));
+    public void Has_its_tablespaces_where_the_options_lead_them(string location, string expected) =>
+        Assert.Equal(
+            expected,
+            CopiedTablespaces.Mapped(
+                [
+                    "--checkpoint=fast",
+                    "--tablespace-mapping=/srv/a=/mnt/a/",
+                    @"--tablespace-mapping=/srv/a\=b=/mnt/a\=b",
+                ],
+                location
+            )
+        );
 
     /// <summary>A host that is lost says nothing. By the kernel's own settings a connection to it lasts two hours.</summary>
     [Fact]
@@ -132,24 +173,48 @@ public class A_base_backup_that_was_interrupted
     private static List<TimeSpan> KeepAliveTimers(int port)
     {
         const string KeepAlive = "02"; // proc(5), /proc/net/tcp: the sixth field is timer:hundredths of a second
-        return [.. File.ReadLines("/proc/net/tcp").Skip(1)
-            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            .Where(fields => fields[2].EndsWith($":{port:X4}", StringComparison.Ordinal) && fields[5].StartsWith(KeepAlive, StringComparison.Ordinal))
-            .Select(fields => TimeSpan.FromMilliseconds(10.0 * Convert.ToInt64(fields[5][3..], 16)))];
+        return
+        [
+            .. File.ReadLines("/proc/net/tcp")
+                .Skip(1)
+                .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+                .Where(fields =>
+                    fields[2].EndsWith($":{port:X4}", StringComparison.Ordinal)
+                    && fields[5].StartsWith(KeepAlive, StringComparison.Ordinal)
+                )
+                .Select(fields => TimeSpan.FromMilliseconds(10.0 * Convert.ToInt64(fields[5][3..], 16))),
+        ];
     }
 
     private static void Slowly(JsonObject configuration) =>
-        configuration["postgresql"]!["basebackup"] = new JsonArray(new JsonObject { ["max-rate"] = "8M" }, new JsonObject { ["checkpoint"] = "fast" });
+        configuration["postgresql"]!["basebackup"] = new JsonArray(
+            new JsonObject { ["max-rate"] = "8M" },
+            new JsonObject { ["checkpoint"] = "fast" }
+        );
 
     /// <summary>The last database is being copied; of what follows the control file is the last.</summary>
-    private static Task NearItsEndAsync(TestServer copy) => Eventually.HoldsAsync("most of it is copied", TestServer.Soon, () =>
-        DatabasesOf(copy) is { Length: 3 } databases && databases.All(database => Directory.EnumerateFiles(database).Count() > 100), TestServer.Stop);
+    private static Task NearItsEndAsync(TestServer copy) =>
+        Eventually.HoldsAsync(
+            "most of it is copied",
+            TestServer.Soon,
+            () =>
+                DatabasesOf(copy) is { Length: 3 } databases
+                && databases.All(database => Directory.EnumerateFiles(database).Count() > 100),
+            TestServer.Stop
+        );
 
     private static string[] DatabasesOf(TestServer copy) =>
-        Path.Combine(copy.Options.DataDirectory, "base") is var folder && Directory.Exists(folder) ? Directory.GetDirectories(folder) : [];
+        Path.Combine(copy.Options.DataDirectory, "base") is var folder && Directory.Exists(folder)
+            ? Directory.GetDirectories(folder)
+            : [];
 
-    private static List<int> ToolsOf(TestServer copy) => [.. Process.GetProcessesByName("pg_basebackup")
-        .Select(process => process.Id).Where(pid => ProcScan.TitleOf(pid).Contains(copy.Options.DataDirectory, StringComparison.Ordinal))];
+    private static List<int> ToolsOf(TestServer copy) =>
+        [
+            .. Process
+                .GetProcessesByName("pg_basebackup")
+                .Select(process => process.Id)
+                .Where(pid => ProcScan.TitleOf(pid).Contains(copy.Options.DataDirectory, StringComparison.Ordinal)),
+        ];
 
     private static void Send(int pid, int signal)
     {

@@ -13,19 +13,27 @@ public class A_cluster_from_a_backup
         await using var a = await ArchivingAsync();
         var target = await WriteAroundTargetAsync(a);
         await using var b = await OpenAsync(
-            a, new() { ["restore_command"] = $"cp '{a.Folder}/archive/%f' %p", ["recovery_target_name"] = target });
+            a,
+            new() { ["restore_command"] = $"cp '{a.Folder}/archive/%f' %p", ["recovery_target_name"] = target }
+        );
 
         TestServer.Succeeds(await b.Server.InitializeAsync(TestServer.Stop));
         Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
         await Eventually.HoldsAsync(
-            "half a cluster does not look complete", TestServer.Soon, () => b.Server.Latest.Directory is DataDirectory.Initialized { Unfinished: true }, TestServer.Stop);
+            "half a cluster does not look complete",
+            TestServer.Soon,
+            () => b.Server.Latest.Directory is DataDirectory.Initialized { Unfinished: true },
+            TestServer.Stop
+        );
         await b.StartAsync(asPrimary: true);
         TestServer.Succeeds(await b.Server.FinishInitializeAsync(TestServer.Stop));
 
         Assert.Equal("before", await b.AskAsync("SELECT string_agg(x, ' ') FROM t", password: "of its own"));
         Assert.Equal(2u, (await b.ProbeAsync()).Timeline.Value);
         Assert.Equal(
-            ["--scope=demo", $"--datadir={b.Options.DataDirectory}", "--retries=3"], await File.ReadAllLinesAsync(Path.Combine(a.Folder, "restore.words"), TestServer.Stop));
+            ["--scope=demo", $"--datadir={b.Options.DataDirectory}", "--retries=3"],
+            await File.ReadAllLinesAsync(Path.Combine(a.Folder, "restore.words"), TestServer.Stop)
+        );
         Assert.Equal("f", await File.ReadAllTextAsync(Path.Combine(a.Folder, "post.recovery"), TestServer.Stop)); // the script came after the promotion
         Assert.DoesNotContain("of its own", b.Log.ToString(), StringComparison.Ordinal);
     }
@@ -36,13 +44,22 @@ public class A_cluster_from_a_backup
         await using var a = await ArchivingAsync();
         await using var b = await OpenAsync(
             a,
-            new() { ["restore_command"] = $"cp '{a.Folder}/archive/%f' %p", ["recovery_target_name"] = "never made" });
+            new() { ["restore_command"] = $"cp '{a.Folder}/archive/%f' %p", ["recovery_target_name"] = "never made" }
+        );
 
         var result = await b.Server.InitializeAsync(TestServer.Stop);
 
         Assert.False(result.Done);
-        Assert.Contains("recovery ended before configured recovery target was reached", result.Detail, StringComparison.Ordinal);
-        Assert.Contains("What it had made is removed. Correct bootstrap.restore", result.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "recovery ended before configured recovery target was reached",
+            result.Detail,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "What it had made is removed. Correct bootstrap.restore",
+            result.Detail,
+            StringComparison.Ordinal
+        );
         Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
         Assert.False(File.Exists(b.Options.DataDirectory + ".haagent-creating"));
     }
@@ -54,7 +71,12 @@ public class A_cluster_from_a_backup
         await using var b = await OpenAsync(a, new() { ["restore_command"] = $"touch '{a.Folder}/asked'; sleep 1000" });
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(TestServer.Stop);
         var making = b.Server.InitializeAsync(enough.Token);
-        await Eventually.HoldsAsync("WAL is asked for", TestServer.Soon, () => File.Exists(Path.Combine(a.Folder, "asked")), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "WAL is asked for",
+            TestServer.Soon,
+            () => File.Exists(Path.Combine(a.Folder, "asked")),
+            TestServer.Stop
+        );
 
         await enough.CancelAsync();
 
@@ -67,11 +89,18 @@ public class A_cluster_from_a_backup
     public async Task That_would_never_become_writable_is_refused_before_anything_is_restored()
     {
         await using var a = await TestServer.PrimaryAsync();
-        await using var b = await OpenAsync(a, new() { ["restore_command"] = "false", ["recovery_target_action"] = "pause" });
+        await using var b = await OpenAsync(
+            a,
+            new() { ["restore_command"] = "false", ["recovery_target_action"] = "pause" }
+        );
 
         var result = await b.Server.InitializeAsync(TestServer.Stop);
 
-        Assert.StartsWith("recovery_target_action = 'pause' in bootstrap.restore.recovery_conf: ", result.Detail, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "recovery_target_action = 'pause' in bootstrap.restore.recovery_conf: ",
+            result.Detail,
+            StringComparison.Ordinal
+        );
         Assert.False(File.Exists(Path.Combine(a.Folder, "restore.words")));
     }
 
@@ -80,7 +109,11 @@ public class A_cluster_from_a_backup
     {
         await using var a = await TestServer.PrimaryAsync();
         await a.AskAsync("CREATE TABLE t AS SELECT 'all' AS x");
-        await using var b = await OpenAsync(a, recovery: null, script: """pg_basebackup --pgdata="$DIRECTORY" --dbname="$SOURCE" --checkpoint=fast""");
+        await using var b = await OpenAsync(
+            a,
+            recovery: null,
+            script: """pg_basebackup --pgdata="$DIRECTORY" --dbname="$SOURCE" --checkpoint=fast"""
+        );
 
         TestServer.Succeeds(await b.Server.InitializeAsync(TestServer.Stop));
         await b.StartAsync(asPrimary: true);
@@ -112,16 +145,25 @@ public class A_cluster_from_a_backup
         await a.AskAsync("SELECT pg_create_restore_point('here')");
         await a.AskAsync("INSERT INTO t VALUES ('after')");
         var file = await a.AskAsync("SELECT pg_walfile_name(pg_switch_wal())");
-        await Eventually.HoldsAsync("the WAL is archived", TestServer.Soon, () => File.Exists(Path.Combine(a.Folder, "archive", file!)), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the WAL is archived",
+            TestServer.Soon,
+            () => File.Exists(Path.Combine(a.Folder, "archive", file!)),
+            TestServer.Stop
+        );
         return "here";
     }
 
-    private static Task<TestServer> OpenAsync(TestServer a, JsonObject? recovery, string script = """cp -a "${DIRECTORY%/*}/backup/." "$DIRECTORY" """) =>
-        TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
+    private static Task<TestServer> OpenAsync(
+        TestServer a,
+        JsonObject? recovery,
+        string script = """cp -a "${DIRECTORY%/*}/backup/." "$DIRECTORY" """
+    ) => TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
         {
             var directory = (string)configuration["postgresql"]!["data_dir"]!;
             configuration["postgresql"]!["authentication"]!["superuser"]!["password"] = "of its own";
-            var source = $"SOURCE=\"host='{a.Folder}' port={a.Options.Port} user=postgres "
+            var source =
+                $"SOURCE=\"host='{a.Folder}' port={a.Options.Port} user=postgres "
                 + $"password='{a.Options.Superuser.Password}'\"";
             configuration["bootstrap"] = new JsonObject
             {
@@ -129,12 +171,20 @@ public class A_cluster_from_a_backup
                 ["restore"] = new JsonObject
                 {
                     ["command"] = A_custom_replica_method.Program(
-                        a.Folder, "restore", directory, $"{source}\nprintf '%s\\n' \"$@\" >\"$0.words\"\n{script}"),
+                        a.Folder,
+                        "restore",
+                        directory,
+                        $"{source}\nprintf '%s\\n' \"$@\" >\"$0.words\"\n{script}"
+                    ),
                     ["retries"] = 3,
                     ["recovery_conf"] = recovery,
                 },
                 ["post_bootstrap"] = A_custom_replica_method.Program(
-                    a.Folder, "post", directory, "psql --no-align --tuples-only --dbname=\"$1\" --command='SELECT pg_is_in_recovery()' | tr -d '\\n' >\"$0.recovery\""),
+                    a.Folder,
+                    "post",
+                    directory,
+                    "psql --no-align --tuples-only --dbname=\"$1\" --command='SELECT pg_is_in_recovery()' | tr -d '\\n' >\"$0.recovery\""
+                ),
             };
         });
 }

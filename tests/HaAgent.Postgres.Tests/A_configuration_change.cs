@@ -14,7 +14,9 @@ public class A_configuration_change
         Assert.Equal((true, false), (before.Done, before.Reloaded));
 
         a.Server.Configure(
-            a.Options, Parameters(("work_mem", "9MB"), ("max_connections", "130"), ("wal_buffers", "2MB")));
+            a.Options,
+            Parameters(("work_mem", "9MB"), ("max_connections", "130"), ("wal_buffers", "2MB"))
+        );
         var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
 
         Assert.True(applied.Done, applied.Detail);
@@ -32,15 +34,19 @@ public class A_configuration_change
         await a.StopAsync();
         await a.StartAsync(asPrimary: true);
         Assert.Equal("130", await a.AskAsync("SHOW max_connections"));
-        Assert.Empty((await a.Server.ApplyAsync(
-            new(IsPrimary: true, null, Force: false), TestServer.Stop)).PendingRestart);
+        Assert.Empty(
+            (await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop)).PendingRestart
+        );
     }
 
     [Fact]
     public async Task That_waits_for_a_restart_is_told_in_units_for_people_whoever_made_it()
     {
         await using var a = await TestServer.PrimaryAsync(dynamicConfig: Parameters(("wal_buffers", "2MB")));
-        a.Server.Configure(a.Options, Parameters(("max_files_per_process", "2000"), ("track_activity_query_size", "2048")));
+        a.Server.Configure(
+            a.Options,
+            Parameters(("max_files_per_process", "2000"), ("track_activity_query_size", "2048"))
+        );
         await a.AskAsync("ALTER SYSTEM SET shared_buffers = '40960kB'");
         await a.AskAsync("ALTER SYSTEM SET max_connections = 300"); // without effect: the cluster's configuration gives it to each start
 
@@ -48,10 +54,13 @@ public class A_configuration_change
 
         Assert.Equal(
             [
-                new("max_files_per_process", "1000", "2000"), new("shared_buffers", "16MB", "40MB"),
-                new("track_activity_query_size", "1kB", "2kB"), new("wal_buffers", "2MB", "-1"),
+                new("max_files_per_process", "1000", "2000"),
+                new("shared_buffers", "16MB", "40MB"),
+                new("track_activity_query_size", "1kB", "2kB"),
+                new("wal_buffers", "2MB", "-1"),
             ],
-            applied.PendingRestart);
+            applied.PendingRestart
+        );
     }
 
     [Fact]
@@ -62,11 +71,21 @@ public class A_configuration_change
         await using var c = await a.ReplicaAsync("c");
         TestServer.Succeeds(await b.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("c")], TestServer.Stop));
         await a.AskAsync("ALTER ROLE postgres PASSWORD 'changed'");
-        await Eventually.HoldsAsync("c does not let us in", TestServer.Soon, async () => !(await FollowAsync(a)).Done, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "c does not let us in",
+            TestServer.Soon,
+            async () => !(await FollowAsync(a)).Done,
+            TestServer.Stop
+        );
         Assert.False((await FollowAsync(b)).Done);
 
         await a.AskAsync("ALTER ROLE postgres PASSWORD 'super secret'", password: "changed");
-        await Eventually.HoldsAsync("c lets us in again", TestServer.Soon, async () => (await FollowAsync(b)).Done, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "c lets us in again",
+            TestServer.Soon,
+            async () => (await FollowAsync(b)).Done,
+            TestServer.Stop
+        );
         Assert.Contains($"port={b.Options.Port}", await c.AskAsync("SHOW primary_conninfo"), StringComparison.Ordinal);
 
         Task<ApplyResult> FollowAsync(TestServer server) =>
@@ -125,8 +144,13 @@ public class A_configuration_change
         var applied = await c.Server.ApplyAsync(new(IsPrimary: false, b.Upstream, Force: false), TestServer.Stop);
 
         Assert.True(applied.Reloaded, applied.Detail);
-        await Eventually.HoldsAsync("c streams from b", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).WalSenders.Any(sender => sender is { ApplicationName: "c", State: "streaming" }), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "c streams from b",
+            TestServer.Soon,
+            async () =>
+                (await b.ProbeAsync()).WalSenders.Any(sender => sender is { ApplicationName: "c", State: "streaming" }),
+            TestServer.Stop
+        );
         Assert.Equal(pid, c.Pid);
     }
 
@@ -161,21 +185,28 @@ public class A_configuration_change
         Assert.Equal(target, Assert.Single((await a.ProbeAsync()).Slots).Restart);
 
         var failed = await a.Server.ChangeSlotsAsync(
-            [new SlotChange.Drop("not there"), new SlotChange.Advance("nobody", target), new SlotChange.Drop("b"),
-                new SlotChange.Drop("b")],
-            TestServer.Stop);
+            [
+                new SlotChange.Drop("not there"),
+                new SlotChange.Advance("nobody", target),
+                new SlotChange.Drop("b"),
+                new SlotChange.Drop("b"),
+            ],
+            TestServer.Stop
+        );
         Assert.False(failed.Done);
         Assert.Contains("not there", failed.Detail, StringComparison.Ordinal);
         Assert.Contains("nobody", failed.Detail, StringComparison.Ordinal);
         Assert.Empty((await a.ProbeAsync()).Slots);
     }
 
-    internal static JsonObject Parameters(params (string Name, string Value)[] parameters) => new()
-    {
-        ["postgresql"] = new JsonObject
+    internal static JsonObject Parameters(params (string Name, string Value)[] parameters) =>
+        new()
         {
-            ["parameters"] =
-                new JsonObject(parameters.Select(pair => KeyValuePair.Create(pair.Name, (JsonNode?)pair.Value))),
-        },
-    };
+            ["postgresql"] = new JsonObject
+            {
+                ["parameters"] = new JsonObject(
+                    parameters.Select(pair => KeyValuePair.Create(pair.Name, (JsonNode?)pair.Value))
+                ),
+            },
+        };
 }

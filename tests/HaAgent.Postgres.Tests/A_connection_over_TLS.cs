@@ -20,11 +20,22 @@ public sealed class A_connection_over_TLS
         {
             var parameters = configuration["postgresql"]!["parameters"]!;
             (parameters["ssl"], parameters["ssl_cert_file"], parameters["ssl_key_file"]) = (true, certificate, key);
-            configuration["postgresql"]!["pg_hba"] = new JsonArray("local all all scram-sha-256", "hostssl all all 127.0.0.1/32 scram-sha-256");
+            configuration["postgresql"]!["pg_hba"] = new JsonArray(
+                "local all all scram-sha-256",
+                "hostssl all all 127.0.0.1/32 scram-sha-256"
+            );
         });
         var good = await authority.ListDirectoryAsync("good", revokes: false);
-        await File.WriteAllTextAsync(Path.Combine(good, "README"), "Lists of revoked certificates are copied here each night.", TestServer.Stop);
-        await File.WriteAllTextAsync(Path.Combine(good, "0badcafe.r0"), "-----BEGIN X509 CRL-----\nnone\n", TestServer.Stop);
+        await File.WriteAllTextAsync(
+            Path.Combine(good, "README"),
+            "Lists of revoked certificates are copied here each night.",
+            TestServer.Stop
+        );
+        await File.WriteAllTextAsync(
+            Path.Combine(good, "0badcafe.r0"),
+            "-----BEGIN X509 CRL-----\nnone\n",
+            TestServer.Stop
+        );
         File.Copy(certificate, Path.Combine(good, "ca.pem"));
         Directory.CreateDirectory(Path.Combine(good, "12345678.r1"));
         var revoked = await authority.ListDirectoryAsync("revoked", revokes: true);
@@ -46,7 +57,14 @@ public sealed class A_connection_over_TLS
             (false, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrldir", empty)]),
             (false, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrldir", "/not/there")]),
             (true, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrl", "/not/there")]),
-            (false, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrl", Directory.GetFiles(revoked).Single())]),
+            (
+                false,
+                [
+                    ("sslmode", "verify-ca"),
+                    ("sslrootcert", authority.File),
+                    ("sslcrl", Directory.GetFiles(revoked).Single()),
+                ]
+            ),
             (true, [("sslmode", "require"), ("sslrootcert", authority.File), ("channel_binding", "require")]),
         ];
         foreach (var (isMade, options) in cases)
@@ -64,7 +82,9 @@ public sealed class A_connection_over_TLS
         }
 
         // Nobody speaks TLS on a socket.
-        Assert.Null(await OpenAsync(server, [("sslmode", "verify-full"), ("sslrootcert", authority.File)], useSocket: true));
+        Assert.Null(
+            await OpenAsync(server, [("sslmode", "verify-full"), ("sslrootcert", authority.File)], useSocket: true)
+        );
     }
 
     [Fact]
@@ -79,9 +99,17 @@ public sealed class A_connection_over_TLS
             (parameters["ssl"], parameters["ssl_cert_file"], parameters["ssl_key_file"]) = (true, certificate, key);
         });
 
-        var name = await OpenAsync(server, [("sslmode", "verify-full"), ("sslrootcert", authority.File)], useSocket: false);
+        var name = await OpenAsync(
+            server,
+            [("sslmode", "verify-full"), ("sslrootcert", authority.File)],
+            useSocket: false
+        );
         Assert.Contains("is not for the host localhost", name, StringComparison.Ordinal);
-        var list = await OpenAsync(server, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrldir", "/not/there")], useSocket: false);
+        var list = await OpenAsync(
+            server,
+            [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrldir", "/not/there")],
+            useSocket: false
+        );
         Assert.Contains("sslcrldir (/not/there) holds no list of CN=our", list, StringComparison.Ordinal);
     }
 
@@ -97,16 +125,31 @@ public sealed class A_connection_over_TLS
         await using var b = await a.ReplicaAsync("b", Change);
 
         Assert.Equal("streaming", (await b.ProbeAsync()).ReplicationState ?? await AwaitedStateAsync(b));
-        Assert.Equal("t", (await a.AskAsync("SELECT CASE WHEN ssl THEN 't' END FROM pg_stat_ssl JOIN pg_stat_replication USING (pid)")));
+        Assert.Equal(
+            "t",
+            (
+                await a.AskAsync(
+                    "SELECT CASE WHEN ssl THEN 't' END FROM pg_stat_ssl JOIN pg_stat_replication USING (pid)"
+                )
+            )
+        );
 
         void Change(JsonObject configuration)
         {
             var section = configuration["postgresql"]!;
             var parameters = section["parameters"]!;
-            (parameters["ssl"], parameters["ssl_cert_file"], parameters["ssl_key_file"], parameters["ssl_ca_file"]) = (true, certificate, key, authority.File);
+            (parameters["ssl"], parameters["ssl_cert_file"], parameters["ssl_key_file"], parameters["ssl_ca_file"]) = (
+                true,
+                certificate,
+                key,
+                authority.File
+            );
             section["pg_hba"] = new JsonArray(
-                "local all all scram-sha-256", "local replication all scram-sha-256", "hostssl replication replicator 127.0.0.1/32 cert",
-                "hostssl all all 127.0.0.1/32 scram-sha-256");
+                "local all all scram-sha-256",
+                "local replication all scram-sha-256",
+                "hostssl replication replicator 127.0.0.1/32 cert",
+                "hostssl all all 127.0.0.1/32 scram-sha-256"
+            );
             section["connect_address"] = "localhost:" + ((string)section["listen"]!).Split(':')[1];
             section["authentication"]!["replication"] = new JsonObject
             {
@@ -123,22 +166,37 @@ public sealed class A_connection_over_TLS
     private static async Task<string?> AwaitedStateAsync(TestServer server)
     {
         await Testing.Eventually.HoldsAsync(
-            "it streams", TestServer.Soon, async () => (await server.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+            "it streams",
+            TestServer.Soon,
+            async () => (await server.ProbeAsync()).ReplicationState == "streaming",
+            TestServer.Stop
+        );
         return "streaming";
     }
 
-    private static Task<ProcessResult> LibpqSaysAsync(TestServer server, string options) => new ProcessRunner(TestServer.Clock).RunAsync(
-        new Command(
-            Path.Combine(PostgresInstallation.BinDirectory, "psql"),
-            ["--no-psqlrc", "--command=SELECT 1", $"--dbname=host=localhost port={server.Options.Port} user=postgres dbname=postgres {options}"])
-        {
-            Environment = new Dictionary<string, string> { ["PGPASSWORD"] = server.Options.Superuser.Password! },
-        },
-        TestServer.Soon,
-        TestServer.Stop);
+    private static Task<ProcessResult> LibpqSaysAsync(TestServer server, string options) =>
+        new ProcessRunner(TestServer.Clock).RunAsync(
+            new Command(
+                Path.Combine(PostgresInstallation.BinDirectory, "psql"),
+                [
+                    "--no-psqlrc",
+                    "--command=SELECT 1",
+                    $"--dbname=host=localhost port={server.Options.Port} user=postgres dbname=postgres {options}",
+                ]
+            )
+            {
+                Environment = new Dictionary<string, string> { ["PGPASSWORD"] = server.Options.Superuser.Password! },
+            },
+            TestServer.Soon,
+            TestServer.Stop
+        );
 
     /// <returns>Why not; null when it was made.</returns>
-    private static async Task<string?> OpenAsync(TestServer server, (string Name, string Value)[] options, bool useSocket)
+    private static async Task<string?> OpenAsync(
+        TestServer server,
+        (string Name, string Value)[] options,
+        bool useSocket
+    )
     {
         var changed = (JsonObject)server.Configuration.DeepClone();
         changed["postgresql"]!["use_unix_socket"] = useSocket;
@@ -148,7 +206,11 @@ public sealed class A_connection_over_TLS
         }
 
         var configuration = PostgresEffectiveConfiguration.Build(PostgresOptions.Read(changed, "demo", "b"), []);
-        await using var source = new PostgresConnections(() => configuration).Local(running: null, "test", statementTimeoutMs: 0);
+        await using var source = new PostgresConnections(() => configuration).Local(
+            running: null,
+            "test",
+            statementTimeoutMs: 0
+        );
         try
         {
             await using var connection = await source.OpenConnectionAsync(TestServer.Stop);

@@ -15,14 +15,13 @@ public class A_connection_string
         var local = Awkward_values.Minimal();
         local["postgresql"]!["authentication"] = new JsonObject
         {
-            ["replication"] =
-                new JsonObject
-                {
-                    ["username"] = "it's me",
-                    ["password"] = "secret",
-                    ["sslmode"] = "require",
-                    ["sslcrldir"] = "/crl"
-                },
+            ["replication"] = new JsonObject
+            {
+                ["username"] = "it's me",
+                ["password"] = "secret",
+                ["sslmode"] = "require",
+                ["sslcrldir"] = "/crl",
+            },
         };
         var user = PostgresOptions.Read(local, "demo", "a").Replication;
         var keys = ConnInfo.To(new("::1", 5433, null), user, "post gres", new(130000));
@@ -31,13 +30,19 @@ public class A_connection_string
 
         Assert.Equal(
             "dbname=post\\ gres user=it\\'s\\ me passfile=/my\\ dir/pgpass host=::1 port=5433 sslmode=require application_name='' "
-            + "gssencmode=prefer channel_binding=prefer",
-            ConnInfo.Render(keys));
-        Assert.Contains("sslcrldir=/crl", ConnInfo.Render(ConnInfo.To(new("h", 1, "d"), user, "x", new(170000))),
-            StringComparison.Ordinal);
+                + "gssencmode=prefer channel_binding=prefer",
+            ConnInfo.Render(keys)
+        );
+        Assert.Contains(
+            "sslcrldir=/crl",
+            ConnInfo.Render(ConnInfo.To(new("h", 1, "d"), user, "x", new(170000))),
+            StringComparison.Ordinal
+        );
         Assert.Equal("\\:\\:1:5433:*:it's me:secret\n", PassFile.Render(new("::1", 5433, null), user));
         Assert.Equal(
-            "/run:1:*:it's me:secret\nlocalhost:1:*:it's me:secret\n", PassFile.Render(new("/run", 1, null), user));
+            "/run:1:*:it's me:secret\nlocalhost:1:*:it's me:secret\n",
+            PassFile.Render(new("/run", 1, null), user)
+        );
         Assert.DoesNotContain("secret", user.ToString(), StringComparison.Ordinal);
     }
 
@@ -49,7 +54,10 @@ public class A_connection_string
     public void Begins_directly_only_where_libpq_can(string negotiation, string mode, int version, string? written)
     {
         var user = User(("sslnegotiation", negotiation), ("sslmode", mode));
-        Assert.Equal(written, ConnInfo.To(new("h", 1, "d"), user, "x", new(version)).GetValueOrDefault("sslnegotiation"));
+        Assert.Equal(
+            written,
+            ConnInfo.To(new("h", 1, "d"), user, "x", new(version)).GetValueOrDefault("sslnegotiation")
+        );
     }
 
     [Theory]
@@ -68,11 +76,16 @@ public class A_connection_string
         var folder = TestServer.NewFolder();
         var passFile = Path.Combine(folder, "pgpass");
         var (text, environment) = ConnInfo.ForTool(
-            ConnInfo.To(new("h", 1, "d"), User(("sslpassword", "hush")), "x", new(150000)), passFile);
+            ConnInfo.To(new("h", 1, "d"), User(("sslpassword", "hush")), "x", new(150000)),
+            passFile
+        );
         Assert.StartsWith("service=haagent dbname=d", text, StringComparison.Ordinal);
         Assert.DoesNotContain("hush", text, StringComparison.Ordinal);
         Assert.Equal("[haagent]\nsslpassword=hush\n", File.ReadAllText(environment["PGSERVICEFILE"]));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(environment["PGSERVICEFILE"]));
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            File.GetUnixFileMode(environment["PGSERVICEFILE"])
+        );
         Directory.Delete(folder, recursive: true);
     }
 
@@ -81,7 +94,9 @@ public class A_connection_string
         var local = Awkward_values.Minimal();
         local["postgresql"]!["authentication"] = new JsonObject
         {
-            ["replication"] = new JsonObject(options.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
+            ["replication"] = new JsonObject(
+                options.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))
+            ),
         };
         return PostgresOptions.Read(local, "demo", "a").Replication;
     }

@@ -13,7 +13,8 @@ public class A_control_file
     [InlineData(1300)] // PostgreSQL 13 to 16
     [InlineData(1700)]
     [InlineData(1800)]
-    public void Has_a_number_of_its_own_in_some_versions(uint version) => Assert.True(CapabilityTable.KnowsControlFile(version));
+    public void Has_a_number_of_its_own_in_some_versions(uint version) =>
+        Assert.True(CapabilityTable.KnowsControlFile(version));
 
     [Fact]
     public void That_is_torn_or_of_another_version_is_not_believed()

@@ -25,15 +25,25 @@ public class A_copy_by_hand
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await CopyAsync(a);
-        await File.AppendAllTextAsync(Path.Combine(b.Options.DataDirectory, file), "\n" + Recovery + "\n", TestServer.Stop);
+        await File.AppendAllTextAsync(
+            Path.Combine(b.Options.DataDirectory, file),
+            "\n" + Recovery + "\n",
+            TestServer.Stop
+        );
         await File.WriteAllTextAsync(Path.Combine(b.Options.DataDirectory, "recovery.signal"), "", TestServer.Stop);
         Assert.True(File.Exists(Path.Combine(b.Options.DataDirectory, "backup_label")));
 
         await b.StartAsync(asPrimary: false, a.Upstream);
 
         await a.AskAsync("CREATE TABLE t AS SELECT 1 AS x");
-        await Eventually.HoldsAsync("it streams and has the new table", TestServer.Soon, async () =>
-            (await b.ProbeAsync()) is { InRecovery: true, ReplicationState: "streaming" } sql && sql.Replayed >= (await a.ProbeAsync()).Flushed, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "it streams and has the new table",
+            TestServer.Soon,
+            async () =>
+                (await b.ProbeAsync()) is { InRecovery: true, ReplicationState: "streaming" } sql
+                && sql.Replayed >= (await a.ProbeAsync()).Flushed,
+            TestServer.Stop
+        );
         Assert.Equal("1", await b.AskAsync("SELECT x FROM t"));
 
         // Told to follow nobody, it does not fall back on what the file says.
@@ -51,7 +61,10 @@ public class A_copy_by_hand
         await using var a = await TestServer.PrimaryAsync();
         var pidFile = Path.Combine(a.Options.DataDirectory, "postmaster.pid");
         var socket = Path.Combine(a.Folder, $".s.PGSQL.{a.Options.Port}.lock");
-        var (data, lockFile) = (await File.ReadAllLinesAsync(pidFile, TestServer.Stop), await File.ReadAllLinesAsync(socket, TestServer.Stop));
+        var (data, lockFile) = (
+            await File.ReadAllLinesAsync(pidFile, TestServer.Stop),
+            await File.ReadAllLinesAsync(socket, TestServer.Stop)
+        );
         await a.StopAsync();
         using var one = Process.Start("sleep", "600");
         using var other = Process.Start("sleep", "600");
@@ -85,7 +98,10 @@ public class A_copy_by_hand
         try
         {
             await File.WriteAllTextAsync(
-                Path.Combine(a.Options.DataDirectory, "postmaster.pid"), $"{other.Id}\n{a.Options.DataDirectory}\n1\n{a.Options.Port}\n\n\n", TestServer.Stop);
+                Path.Combine(a.Options.DataDirectory, "postmaster.pid"),
+                $"{other.Id}\n{a.Options.DataDirectory}\n1\n{a.Options.Port}\n\n\n",
+                TestServer.Stop
+            );
             var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
             Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}\n{a.Log}");
             await a.StartAsync(asPrimary: false, b.Upstream);
@@ -99,7 +115,9 @@ public class A_copy_by_hand
     private static async Task<TestServer> CopyAsync(TestServer leader)
     {
         var copy = await TestServer.OpenAsync("b", folder: leader.Folder);
-        TestServer.Succeeds(await leader.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("b")], TestServer.Stop));
+        TestServer.Succeeds(
+            await leader.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("b")], TestServer.Stop)
+        );
         TestServer.Succeeds(await copy.Server.CloneAsync(new(leader.Upstream), TestServer.Stop));
         return copy;
     }

@@ -16,12 +16,22 @@ public class A_copy_of_a_logical_slot
     {
         await using var primary = await TestServer.PrimaryAsync(dynamicConfig: Configuration());
         await using var replica = await primary.ReplicaAsync("b", dynamicConfig: Configuration());
-        TestServer.Succeeds(await primary.Server.ChangeSlotsAsync([new SlotChange.CreateLogical("reports", "postgres", "pgoutput")], TestServer.Stop));
+        TestServer.Succeeds(
+            await primary.Server.ChangeSlotsAsync(
+                [new SlotChange.CreateLogical("reports", "postgres", "pgoutput")],
+                TestServer.Stop
+            )
+        );
         await primary.AskAsync("CREATE TABLE t (i int)");
         await primary.AskAsync("CREATE PUBLICATION p FOR TABLE t");
         Assert.Equal("on", await replica.AskAsync("SHOW hot_standby_feedback"));
 
-        var asked = await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports, new("others", "postgres", "pgoutput")], TestServer.Stop);
+        var asked = await replica.Server.AskSlotsAsync(
+            primary.Upstream,
+            "b",
+            [Reports, new("others", "postgres", "pgoutput")],
+            TestServer.Stop
+        );
         Assert.Equal("", asked.Detail);
         Assert.Equal(("reports", ""), (Assert.Single(asked.Slots).Name, asked.Slots[0].Objection));
         Assert.False((await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Stop)).Done); // a server runs
@@ -36,16 +46,30 @@ public class A_copy_of_a_logical_slot
         Assert.True(Lsn.TryParse(await primary.AskAsync("SELECT pg_current_wal_flush_lsn()::text"), out var confirmed));
         await primary.AskAsync("INSERT INTO t VALUES (2)");
         Assert.True(Lsn.TryParse(await primary.AskAsync("SELECT pg_current_wal_flush_lsn()::text"), out var end));
-        await Eventually.HoldsAsync("the replica has replayed both rows", TestServer.Soon, async () => (await replica.ProbeAsync()).Replayed >= end, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the replica has replayed both rows",
+            TestServer.Soon,
+            async () => (await replica.ProbeAsync()).Replayed >= end,
+            TestServer.Stop
+        );
 
-        TestServer.Succeeds(await replica.Server.ChangeSlotsAsync([new SlotChange.AdvanceLogical("reports", "postgres", confirmed)], TestServer.Stop));
+        TestServer.Succeeds(
+            await replica.Server.ChangeSlotsAsync(
+                [new SlotChange.AdvanceLogical("reports", "postgres", confirmed)],
+                TestServer.Stop
+            )
+        );
         Assert.Equal(confirmed, Assert.Single((await replica.ProbeAsync()).Slots).ConfirmedFlush);
 
         await primary.StopAsync();
         await replica.AskAsync("SELECT pg_promote()");
         const string Insert = "get_byte(data, 0) = ascii('I')";
-        Assert.Equal("1", await replica.AskAsync(
-            $"SELECT count(*) FROM pg_logical_slot_get_binary_changes('reports', NULL, NULL, 'proto_version', '1', 'publication_names', 'p') WHERE {Insert}"));
+        Assert.Equal(
+            "1",
+            await replica.AskAsync(
+                $"SELECT count(*) FROM pg_logical_slot_get_binary_changes('reports', NULL, NULL, 'proto_version', '1', 'publication_names', 'p') WHERE {Insert}"
+            )
+        );
     }
 
     /// <summary>PostgreSQL would not start with it, or would not find the WAL that it needs.</summary>
@@ -53,18 +77,27 @@ public class A_copy_of_a_logical_slot
     public async Task Is_refused_where_the_server_could_not_use_it()
     {
         await using var primary = await TestServer.PrimaryAsync(dynamicConfig: Configuration());
-        TestServer.Succeeds(await primary.Server.ChangeSlotsAsync([new SlotChange.CreateLogical("reports", "postgres", "pgoutput")], TestServer.Stop));
+        TestServer.Succeeds(
+            await primary.Server.ChangeSlotsAsync(
+                [new SlotChange.CreateLogical("reports", "postgres", "pgoutput")],
+                TestServer.Stop
+            )
+        );
         await using var replica = await primary.ReplicaAsync("b", dynamicConfig: Configuration()); // a base backup begins with a WAL file of its own
         Assert.Equal("", await ObjectionAsync()); // the primary has the WAL
         var segment = await primary.AskAsync(
-            "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'");
+            "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'"
+        );
         File.Delete(Path.Combine(primary.Options.DataDirectory, "pg_wal", segment!));
         Assert.Contains($"WAL segment {segment}", await ObjectionAsync(), StringComparison.Ordinal);
 
         replica.Server.Configure(replica.Options, []);
         Assert.Contains("wal_level", await ObjectionAsync(), StringComparison.Ordinal);
 
-        async Task<string> ObjectionAsync() => Assert.Single((await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Stop)).Slots).Objection;
+        async Task<string> ObjectionAsync() =>
+            Assert
+                .Single((await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Stop)).Slots)
+                .Objection;
     }
 
     [Fact]
@@ -72,14 +105,31 @@ public class A_copy_of_a_logical_slot
     {
         await using var primary = await TestServer.PrimaryAsync(dynamicConfig: Configuration());
         await using var replica = await primary.ReplicaAsync("b", dynamicConfig: Configuration());
-        TestServer.Succeeds(await primary.Server.ChangeSlotsAsync([new SlotChange.CreateLogical("reports", "postgres", "pgoutput")], TestServer.Stop));
+        TestServer.Succeeds(
+            await primary.Server.ChangeSlotsAsync(
+                [new SlotChange.CreateLogical("reports", "postgres", "pgoutput")],
+                TestServer.Stop
+            )
+        );
         await replica.AskAsync("ALTER SYSTEM SET dynamic_library_path = '/nowhere'");
         await replica.AskAsync("SELECT pg_reload_conf()");
-        await Eventually.HoldsAsync("the replica objects, and names the plugin", TestServer.Soon, async () =>
-            (await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Stop)).Slots.Single().Objection.Contains("pgoutput", StringComparison.Ordinal), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the replica objects, and names the plugin",
+            TestServer.Soon,
+            async () =>
+                (await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Stop))
+                    .Slots.Single()
+                    .Objection.Contains("pgoutput", StringComparison.Ordinal),
+            TestServer.Stop
+        );
     }
 
-    private static JsonObject Configuration() => JsonNode.Parse("""
-        {"slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}}, "postgresql": {"parameters": {"wal_level": "logical"}}}
-        """)!.AsObject();
+    private static JsonObject Configuration() =>
+        JsonNode
+            .Parse(
+                """
+                {"slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}}, "postgresql": {"parameters": {"wal_level": "logical"}}}
+                """
+            )!
+            .AsObject();
 }

@@ -25,9 +25,14 @@ public class A_copy_of_another_member
         await using var a = await TestServer.PrimaryAsync();
         var file = Path.Combine(a.Options.DataDirectory, "postgresql.base.conf");
         var line = (await File.ReadAllTextAsync(file, TestServer.Stop)).Split('\n').Length + 1;
-        await File.AppendAllTextAsync(file, "\nssl_cert_file = '/nowhere/a.crt'\nssl_key_file = '/nowhere/a.key'\nssl_ca_file = 'ca.crt'\nssl = on\n", TestServer.Stop);
+        await File.AppendAllTextAsync(
+            file,
+            "\nssl_cert_file = '/nowhere/a.crt'\nssl_key_file = '/nowhere/a.key'\nssl_ca_file = 'ca.crt'\nssl = on\n",
+            TestServer.Stop
+        );
         await using var b = await TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
-            configuration["postgresql"]!["parameters"]!["ssl_key_file"] = "/somewhere/b.key");
+            configuration["postgresql"]!["parameters"]!["ssl_key_file"] = "/somewhere/b.key"
+        );
 
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
 
@@ -43,7 +48,9 @@ public class A_copy_of_another_member
         await using var b = await a.ReplicaAsync("b");
         await b.AskAsync($"ALTER SYSTEM SET external_pid_file = '{a.Folder}/b.pid'");
         TestServer.Succeeds(await b.Server.PromoteAsync(default, TestServer.In(5), TestServer.Stop));
-        Assert.True(await b.Server.WaitForControlStateAsync([ControlState.InProduction], TestServer.In(20), TestServer.Stop));
+        Assert.True(
+            await b.Server.WaitForControlStateAsync([ControlState.InProduction], TestServer.In(20), TestServer.Stop)
+        );
         await b.AskAsync("CREATE TABLE lost AS SELECT 1");
         await a.AskAsync("CREATE TABLE kept AS SELECT 1");
         await a.AskAsync("ALTER SYSTEM SET lock_timeout = '11s'");
@@ -61,9 +68,17 @@ public class A_copy_of_another_member
     public async Task Is_not_begun_while_its_configuration_cannot_be_there()
     {
         await using var a = await TestServer.PrimaryAsync();
-        foreach (var (setting, path) in new[] { ("config_dir", "/proc/conf"), ("custom_conf", Path.Combine(a.Folder, "missing.conf")) })
+        foreach (
+            var (setting, path) in new[]
+            {
+                ("config_dir", "/proc/conf"),
+                ("custom_conf", Path.Combine(a.Folder, "missing.conf")),
+            }
+        )
         {
-            await using var b = await TestServer.OpenAsync("b", folder: a.Folder, change: configuration => configuration["postgresql"]![setting] = path);
+            await using var b = await TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
+                configuration["postgresql"]![setting] = path
+            );
 
             var result = await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop);
 
@@ -98,7 +113,9 @@ public class A_copy_of_another_member
         var site = Directory.CreateDirectory(Path.Combine(a.Folder, "site.d")).FullName;
         await File.WriteAllTextAsync(Path.Combine(site, "site.conf"), "statement_timeout = 0\n", TestServer.Stop);
         File.Copy(Path.Combine(data, "pg_hba.conf"), Path.Combine(site, "hba"));
-        await File.AppendAllTextAsync(Path.Combine(data, "postgresql.base.conf"), $"""
+        await File.AppendAllTextAsync(
+            Path.Combine(data, "postgresql.base.conf"),
+            $"""
 
             data_directory = '{data}'
             hba_file = '{data}/pg_hba.conf'
@@ -106,7 +123,9 @@ public class A_copy_of_another_member
             include_dir = '{site}'
             deadlock_timeout = 7s
 
-            """, TestServer.Stop);
+            """,
+            TestServer.Stop
+        );
         await a.StartAsync(asPrimary: true);
         await a.AskAsync($"ALTER SYSTEM SET hba_file = '{site}/hba'");
         await a.AskAsync($"ALTER SYSTEM SET port = {a.Options.Port}");
@@ -121,7 +140,11 @@ public class A_copy_of_another_member
         Assert.Equal(Path.Combine(data, "pg_hba.conf"), await b.AskAsync("SHOW hba_file"));
         Assert.Equal(pidFile, await b.AskAsync("SHOW external_pid_file"));
         Assert.Equal("0", await b.AskAsync("SELECT count(*) FROM pg_settings WHERE pending_restart"));
-        await Eventually.HoldsAsync("b streams", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b streams",
+            TestServer.Soon,
+            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            TestServer.Stop
+        );
     }
 }

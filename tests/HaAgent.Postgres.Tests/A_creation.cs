@@ -11,7 +11,8 @@ public class A_creation
     public async Task That_fails_leaves_nothing_behind_and_says_why()
     {
         await using var a = await TestServer.OpenAsync(change: configuration =>
-            configuration["bootstrap"]!["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "NOSUCH" }));
+            configuration["bootstrap"]!["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "NOSUCH" })
+        );
 
         var result = await a.Server.InitializeAsync(TestServer.Stop);
 
@@ -39,7 +40,10 @@ public class A_creation
 
         for (var folder = a.Options.DataDirectory; folder != a.Folder; folder = Path.GetDirectoryName(folder)!)
         {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(folder));
+            Assert.Equal(
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+                File.GetUnixFileMode(folder)
+            );
         }
     }
 
@@ -48,15 +52,18 @@ public class A_creation
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
-            configuration["postgresql"]!["authentication"]!["replication"]!["password"] = "wrong");
+            configuration["postgresql"]!["authentication"]!["replication"]!["password"] = "wrong"
+        );
 
         var result = await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop);
 
         Assert.False(result.Done);
         Assert.Contains("password authentication failed", result.Detail, StringComparison.Ordinal);
         Assert.DoesNotContain("wrong", result.Detail, StringComparison.Ordinal);
-        Assert.False(Directory.Exists(b.Options.DataDirectory)
-            && Directory.EnumerateFileSystemEntries(b.Options.DataDirectory).Any());
+        Assert.False(
+            Directory.Exists(b.Options.DataDirectory)
+                && Directory.EnumerateFileSystemEntries(b.Options.DataDirectory).Any()
+        );
         Assert.False(File.Exists(b.Options.DataDirectory + ".haagent-creating"));
     }
 
@@ -88,8 +95,12 @@ public class A_creation
         await using var a = await TestServer.OpenAsync();
         TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop));
         await a.StartAsync(asPrimary: true);
-        await Eventually.HoldsAsync("the directory is known", TestServer.Soon, () =>
-            a.Server.Latest.Directory is DataDirectory.Initialized { Unfinished: true }, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the directory is known",
+            TestServer.Soon,
+            () => a.Server.Latest.Directory is DataDirectory.Initialized { Unfinished: true },
+            TestServer.Stop
+        );
         await a.StopAsync();
 
         TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop)); // a new attempt
@@ -103,7 +114,8 @@ public class A_creation
         var marker = Path.Combine(TestServer.NewFolder(), "done by post bootstrap");
         await using var a = await TestServer.PrimaryAsync(fresh: true, change: configuration =>
             configuration["bootstrap"]!["post_bootstrap"] =
-                $"/bin/sh -c 'psql \"$1\" -Atc \"CREATE DATABASE app\" && echo \"$1\" > \"$0\"' \"{marker}\"");
+                $"/bin/sh -c 'psql \"$1\" -Atc \"CREATE DATABASE app\" && echo \"$1\" > \"$0\"' \"{marker}\""
+        );
 
         Assert.Equal("app", await a.AskAsync("SELECT datname FROM pg_database WHERE datname = 'app'"));
         Assert.DoesNotContain("secret", await File.ReadAllTextAsync(marker, TestServer.Stop), StringComparison.Ordinal);
@@ -114,7 +126,8 @@ public class A_creation
     public async Task Puts_no_password_into_the_servers_log()
     {
         await using var a = await TestServer.PrimaryAsync(fresh: true, change: configuration =>
-            configuration["postgresql"]!["parameters"]!["log_statement"] = "all");
+            configuration["postgresql"]!["parameters"]!["log_statement"] = "all"
+        );
 
         var log = await File.ReadAllTextAsync(a.Options.PostmasterLog, TestServer.Stop);
 
@@ -133,10 +146,15 @@ public class A_creation
         await using var b = await a.ReplicaAsync("b");
 
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(b.Options.PassFile));
-        Assert.Contains("repl\\:se\\\\cret", await File.ReadAllTextAsync(b.Options.PassFile, TestServer.Stop),
-            StringComparison.Ordinal);
-        var configuration =
-            await File.ReadAllTextAsync(Path.Combine(b.Options.DataDirectory, "postgresql.conf"), TestServer.Stop);
+        Assert.Contains(
+            "repl\\:se\\\\cret",
+            await File.ReadAllTextAsync(b.Options.PassFile, TestServer.Stop),
+            StringComparison.Ordinal
+        );
+        var configuration = await File.ReadAllTextAsync(
+            Path.Combine(b.Options.DataDirectory, "postgresql.conf"),
+            TestServer.Stop
+        );
         Assert.Contains("application_name=b", configuration, StringComparison.Ordinal);
         Assert.DoesNotContain("cret", configuration, StringComparison.Ordinal);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(b.Options.PostmasterLog));
@@ -150,11 +168,15 @@ public class A_creation
         Assert.Null(DynamicConfigurationCache.Write(a.Options.DataDirectory, new JsonObject { ["ttl"] = 30 }));
         Assert.Equal(30, DynamicConfigurationCache.Read(a.Options.DataDirectory)!["ttl"]!.GetValue<int>());
         await File.WriteAllTextAsync(
-            Path.Combine(a.Options.DataDirectory, "patroni.dynamic.json"), "{", TestServer.Stop);
+            Path.Combine(a.Options.DataDirectory, "patroni.dynamic.json"),
+            "{",
+            TestServer.Stop
+        );
         Assert.Null(DynamicConfigurationCache.Read(a.Options.DataDirectory));
     }
 
     private static IEnumerable<string> LeftIn(string folder) =>
-        Directory.EnumerateFileSystemEntries(folder)
+        Directory
+            .EnumerateFileSystemEntries(folder)
             .Where(path => !Directory.Exists(path) || Directory.EnumerateFileSystemEntries(path).Any());
 }

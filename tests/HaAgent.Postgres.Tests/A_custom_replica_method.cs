@@ -22,15 +22,31 @@ public class A_custom_replica_method
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await OpenAsync(a, [("ours", Copy)], section => section["ours"]!["retries"] = 3);
-        TestServer.Succeeds(await a.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical(new NodeName("b").SlotName())], TestServer.Stop));
+        TestServer.Succeeds(
+            await a.Server.ChangeSlotsAsync(
+                [new SlotChange.CreatePhysical(new NodeName("b").SlotName())],
+                TestServer.Stop
+            )
+        );
 
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
         await b.StartAsync(asPrimary: false, a.Upstream);
 
-        await Eventually.HoldsAsync("b streams", TestServer.Soon, async () => (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b streams",
+            TestServer.Soon,
+            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            TestServer.Stop
+        );
         var words = await File.ReadAllLinesAsync(Path.Combine(a.Folder, "ours.words"), TestServer.Stop);
-        Assert.Equal(["--retries=3", "--scope=demo", "--role=replica", $"--datadir={b.Options.DataDirectory}"], words[..4]);
-        Assert.Matches($"^--connstring=dbname=postgres user=replicator host=127.0.0.1 port={a.Options.Port} ", Assert.Single(words[4..]));
+        Assert.Equal(
+            ["--retries=3", "--scope=demo", "--role=replica", $"--datadir={b.Options.DataDirectory}"],
+            words[..4]
+        );
+        Assert.Matches(
+            $"^--connstring=dbname=postgres user=replicator host=127.0.0.1 port={a.Options.Port} ",
+            Assert.Single(words[4..])
+        );
         Assert.Contains("replica has been created using ours", b.Log.ToString(), StringComparison.Ordinal);
     }
 
@@ -39,14 +55,28 @@ public class A_custom_replica_method
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await OpenAsync(
-            a, [("loud", """mkdir -p "$DIRECTORY"; touch "$DIRECTORY/half"; head -c 20000000 /dev/zero | tr '\0' x; echo 'no such stanza'; exit 3"""), ("basebackup", "")]);
+            a,
+            [
+                (
+                    "loud",
+                    """mkdir -p "$DIRECTORY"; touch "$DIRECTORY/half"; head -c 20000000 /dev/zero | tr '\0' x; echo 'no such stanza'; exit 3"""
+                ),
+                ("basebackup", ""),
+            ]
+        );
 
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
 
         Assert.False(File.Exists(Path.Combine(b.Options.DataDirectory, "half")));
-        var line = Assert.Single(b.Log.Lines, line => line.Contains("Error creating replica using method loud", StringComparison.Ordinal));
+        var line = Assert.Single(b.Log.Lines, line =>
+            line.Contains("Error creating replica using method loud", StringComparison.Ordinal)
+        );
         Assert.Contains("exit code 3", line, StringComparison.Ordinal);
-        Assert.Contains("no such stanza. The next of postgresql.create_replica_methods is tried: basebackup", line, StringComparison.Ordinal);
+        Assert.Contains(
+            "no such stanza. The next of postgresql.create_replica_methods is tried: basebackup",
+            line,
+            StringComparison.Ordinal
+        );
         Assert.InRange(line.Length, 100, 3000);
     }
 
@@ -54,15 +84,32 @@ public class A_custom_replica_method
     public async Task That_hangs_ends_with_all_its_children_when_it_is_called_off()
     {
         await using var a = await TestServer.PrimaryAsync();
-        await using var b = await OpenAsync(a, [("hangs", """mkdir -p "$DIRECTORY"; (setsid sleep 1000 & echo $! >"$0.left"); touch "$0.hangs"; sleep 1000""")]);
+        await using var b = await OpenAsync(
+            a,
+            [
+                (
+                    "hangs",
+                    """mkdir -p "$DIRECTORY"; (setsid sleep 1000 & echo $! >"$0.left"); touch "$0.hangs"; sleep 1000"""
+                ),
+            ]
+        );
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(TestServer.Stop);
         var copying = b.Server.CloneAsync(new(a.Upstream), enough.Token);
-        await Eventually.HoldsAsync("it hangs", TestServer.Soon, () => File.Exists(Path.Combine(a.Folder, "hangs.hangs")), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "it hangs",
+            TestServer.Soon,
+            () => File.Exists(Path.Combine(a.Folder, "hangs.hangs")),
+            TestServer.Stop
+        );
         var left = int.Parse(await File.ReadAllTextAsync(Path.Combine(a.Folder, "hangs.left"), TestServer.Stop), null);
 
         // The shell knows the pid after the fork, which is before the child has called exec.
-        await Eventually.HoldsAsync("the detached child runs sleep", TestServer.Soon, () =>
-            ProcScan.TitleOf(left).StartsWith("sleep", StringComparison.Ordinal), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the detached child runs sleep",
+            TestServer.Soon,
+            () => ProcScan.TitleOf(left).StartsWith("sleep", StringComparison.Ordinal),
+            TestServer.Stop
+        );
 
         await enough.CancelAsync();
 
@@ -75,13 +122,27 @@ public class A_custom_replica_method
     public async Task Is_not_believed_when_it_has_restored_nothing_or_another_cluster()
     {
         await using var a = await TestServer.PrimaryAsync();
-        await using var b = await OpenAsync(a, [("nothing", "sleep 1000 &"), ("another", """initdb --no-sync --pgdata="$DIRECTORY" """)]);
+        await using var b = await OpenAsync(
+            a,
+            [("nothing", "sleep 1000 &"), ("another", """initdb --no-sync --pgdata="$DIRECTORY" """)]
+        );
 
-        var result = await b.Server.CloneAsync(new(a.Upstream, SystemIdentifier: "7000000000000000001"), TestServer.Stop);
+        var result = await b.Server.CloneAsync(
+            new(a.Upstream, SystemIdentifier: "7000000000000000001"),
+            TestServer.Stop
+        );
 
         Assert.False(result.Done);
-        Assert.Contains("postgresql.nothing: the program ended with exit code 0, but", result.Detail, StringComparison.Ordinal);
-        Assert.Contains("postgresql.another: the program has restored another cluster", result.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            "postgresql.nothing: the program ended with exit code 0, but",
+            result.Detail,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "postgresql.another: the program has restored another cluster",
+            result.Detail,
+            StringComparison.Ordinal
+        );
         Assert.Contains("left sleep", b.Log.ToString(), StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
     }
@@ -91,7 +152,10 @@ public class A_custom_replica_method
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await OpenAsync(
-            a, [("delta", """ls "$DIRECTORY" "$DIRECTORY/global" >"$0.found"; exit 1"""), ("basebackup", "")], section => section["delta"]!["keep_data"] = true);
+            a,
+            [("delta", """ls "$DIRECTORY" "$DIRECTORY/global" >"$0.found"; exit 1"""), ("basebackup", "")],
+            section => section["delta"]!["keep_data"] = true
+        );
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream, Plain: true), TestServer.Stop));
         Assert.False(File.Exists(Path.Combine(a.Folder, "delta.found")));
 
@@ -110,9 +174,9 @@ public class A_custom_replica_method
     {
         await using var a = await TestServer.PrimaryAsync();
         var copy = $"""cp -a {ShellText.Quote(a.Options.DataDirectory)}/. "$DIRECTORY" """;
-        await using var b = await OpenAsync(
-            a, [("basebackup", ""), ("needs", "exit 1"), ("backup", copy)],
-            section => section["backup"]!["no_leader"] = true);
+        await using var b = await OpenAsync(a, [("basebackup", ""), ("needs", "exit 1"), ("backup", copy)], section =>
+            section["backup"]!["no_leader"] = true
+        );
         await a.StopAsync();
 
         TestServer.Succeeds(await b.Server.CloneAsync(new(null), TestServer.Stop));
@@ -122,14 +186,22 @@ public class A_custom_replica_method
     }
 
     /// <param name="methods">Name and shell script of each, in the order in which they are configured.</param>
-    internal static Task<TestServer> OpenAsync(TestServer leader, (string Name, string Script)[] methods, Action<JsonObject>? change = null) =>
-        TestServer.OpenAsync("b", folder: leader.Folder, change: configuration =>
+    internal static Task<TestServer> OpenAsync(
+        TestServer leader,
+        (string Name, string Script)[] methods,
+        Action<JsonObject>? change = null
+    ) => TestServer.OpenAsync("b", folder: leader.Folder, change: configuration =>
         {
             var section = configuration["postgresql"]!.AsObject();
-            section["create_replica_methods"] = new JsonArray([.. methods.Select(method => JsonValue.Create(method.Name))]);
+            section["create_replica_methods"] = new JsonArray([
+                .. methods.Select(method => JsonValue.Create(method.Name)),
+            ]);
             foreach (var (name, script) in methods.Where(method => method.Script.Length > 0))
             {
-                section[name] = new JsonObject { ["command"] = Program(leader.Folder, name, (string)section["data_dir"]!, script) };
+                section[name] = new JsonObject
+                {
+                    ["command"] = Program(leader.Folder, name, (string)section["data_dir"]!, script),
+                };
             }
 
             change?.Invoke(section);
@@ -139,13 +211,16 @@ public class A_custom_replica_method
     internal static string Program(string folder, string name, string dataDirectory, string script)
     {
         var path = Path.Combine(folder, name);
-        File.WriteAllText(path, $"""
+        File.WriteAllText(
+            path,
+            $"""
             #!/bin/sh
             PATH={ShellText.Quote(PostgresInstallation.BinDirectory)}:$PATH
             DIRECTORY={ShellText.Quote(dataDirectory)}
             {script}
 
-            """);
+            """
+        );
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return ShellText.Quote(path);
     }

@@ -19,7 +19,11 @@ public class A_data_directory_that_is_a_mount_point
         try
         {
             await using var b = await TestServer.OpenAsync(
-                "b", configuration => configuration["postgresql"]!["data_dir"] = Path.Combine(above, "b"), folder: a.Folder, runDirectory: run);
+                "b",
+                configuration => configuration["postgresql"]!["data_dir"] = Path.Combine(above, "b"),
+                folder: a.Folder,
+                runDirectory: run
+            );
             Assert.IsType<DataDirectory.Foreign>(b.Server.Latest.Directory);
 
             new CreationMarker(b.Options).Write("basebackup");
@@ -30,7 +34,12 @@ public class A_data_directory_that_is_a_mount_point
             new RewindMarker(b.Options).Write();
             await RebootAsync(b, run);
             Assert.True(Assert.IsType<DataDirectory.Initialized>(b.Server.Latest.Directory).Damaged);
-            var start = await b.Server.StartAsync(new(AsPrimary: false, a.Upstream), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+            var start = await b.Server.StartAsync(
+                new(AsPrimary: false, a.Upstream),
+                TestServer.In(30),
+                TestServer.Soon,
+                TestServer.Stop
+            );
             Assert.Equal(StartOutcome.Failed, start.Outcome);
             TestServer.Succeeds(await b.Server.DiscardDataDirectoryAsync(DiscardReason.RewindFailed, TestServer.Stop));
             TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
@@ -42,10 +51,11 @@ public class A_data_directory_that_is_a_mount_point
         }
     }
 
-    private static Task RebootAsync(TestServer server, string run) => server.RestartAgentAsync(() =>
-    {
-        Assert.NotEmpty(Directory.GetFiles(run));
-        Array.ForEach(Directory.GetFiles(run), File.Delete);
-        return Task.CompletedTask;
-    });
+    private static Task RebootAsync(TestServer server, string run) =>
+        server.RestartAgentAsync(() =>
+        {
+            Assert.NotEmpty(Directory.GetFiles(run));
+            Array.ForEach(Directory.GetFiles(run), File.Delete);
+            return Task.CompletedTask;
+        });
 }

@@ -8,22 +8,45 @@ namespace HaAgent.Postgres.Tests;
 public class A_description_of_a_server
 {
     [Theory]
-    [InlineData("host=/run user=postgres password='it\\'s 100% \\\\ x' dbname = 'a b'", "/run", null, "postgres", "it's 100% \\ x", "a b")]
-    [InlineData("postgresql://me:p%40ss%25@[2001:db8::1]:5433/shop?sslmode=require", "2001:db8::1", "5433", "me", "p@ss%", "shop")]
+    [InlineData(
+        "host=/run user=postgres password='it\\'s 100% \\\\ x' dbname = 'a b'",
+        "/run",
+        null,
+        "postgres",
+        "it's 100% \\ x",
+        "a b"
+    )]
+    [InlineData(
+        "postgresql://me:p%40ss%25@[2001:db8::1]:5433/shop?sslmode=require",
+        "2001:db8::1",
+        "5433",
+        "me",
+        "p@ss%",
+        "shop"
+    )]
     [InlineData("postgres://db1", "db1", null, null, null, null)]
     [InlineData("", null, null, null, null, null)]
     public void Begins_with_a_connection_string_as_libpq_reads_it(
-        string dsn, string? host, string? port, string? user, string? password, string? database)
+        string dsn,
+        string? host,
+        string? port,
+        string? user,
+        string? password,
+        string? database
+    )
     {
         var settings = LibpqSettings.Read(dsn, new Dictionary<string, string>())!;
-        Assert.Equal([host, port, user, password, database],
-            new[] { "host", "port", "user", "password", "dbname" }.Select(settings.GetValueOrDefault));
+        Assert.Equal(
+            [host, port, user, password, database],
+            new[] { "host", "port", "user", "password", "dbname" }.Select(settings.GetValueOrDefault)
+        );
     }
 
     [Theory]
     [InlineData("nonsense")]
     [InlineData("host=a password='open")]
-    public void Is_not_begun_with_anything_else(string dsn) => Assert.Null(LibpqSettings.Read(dsn, new Dictionary<string, string>()));
+    public void Is_not_begun_with_anything_else(string dsn) =>
+        Assert.Null(LibpqSettings.Read(dsn, new Dictionary<string, string>()));
 
     [Fact]
     public void Takes_from_the_environment_what_the_string_leaves_out()
@@ -37,8 +60,16 @@ public class A_description_of_a_server
     [InlineData("shop", "shop")]
     [InlineData("", null)]
     [InlineData("15/main", null)] // the same on each Debian machine: two databases would become one cluster
-    public void Names_the_cluster_only_as_somebody_named_it(string clusterName, string? scope) => Assert.Equal(scope, new RunningServer(
-        new(150018), ImmutableSortedDictionary<string, string>.Empty.Add("cluster_name", clusterName), null, "").Scope);
+    public void Names_the_cluster_only_as_somebody_named_it(string clusterName, string? scope) =>
+        Assert.Equal(
+            scope,
+            new RunningServer(
+                new(150018),
+                ImmutableSortedDictionary<string, string>.Empty.Add("cluster_name", clusterName),
+                null,
+                ""
+            ).Scope
+        );
 
     /// <summary>What is in <c>bootstrap.dcs</c> goes to etcd, where everybody may read it.</summary>
     [Fact]
@@ -71,20 +102,26 @@ public class A_description_of_a_server
         Assert.Equal("replicator", server.ReplicationUser);
         Assert.Equal("host all all 127.0.0.1/32 scram-sha-256", (string?)local["pg_hba"]![1]);
         Assert.Equal(replica.Folder, (string?)local["parameters"]!["unix_socket_directories"]);
-        Assert.Equal(("16MB", 100), ((string?)shared["parameters"]!["shared_buffers"], (long?)shared["parameters"]!["max_connections"]));
+        Assert.Equal(
+            ("16MB", 100),
+            ((string?)shared["parameters"]!["shared_buffers"], (long?)shared["parameters"]!["max_connections"])
+        );
         Assert.DoesNotContain("conninfo", shared.ToJsonString() + local.ToJsonString(), StringComparison.Ordinal);
         Assert.DoesNotContain("passfile", shared.ToJsonString() + local.ToJsonString(), StringComparison.Ordinal);
     }
 
-    private static Task<RunningServer> AskAsync(TestServer server) => RunningServer.AskAsync(
-        new Dictionary<string, string>
-        {
-            ["host"] = server.Folder,
-            ["port"] = server.Options.Port.ToString(CultureInfo.InvariantCulture),
-            ["user"] = "postgres",
-            ["password"] = "super secret",
-        },
-        TestServer.Clock, TestServer.Stop);
+    private static Task<RunningServer> AskAsync(TestServer server) =>
+        RunningServer.AskAsync(
+            new Dictionary<string, string>
+            {
+                ["host"] = server.Folder,
+                ["port"] = server.Options.Port.ToString(CultureInfo.InvariantCulture),
+                ["user"] = "postgres",
+                ["password"] = "super secret",
+            },
+            TestServer.Clock,
+            TestServer.Stop
+        );
 
     private static (JsonObject Local, JsonObject Shared) Describe(RunningServer server)
     {

@@ -24,8 +24,10 @@ public class A_diverged_server
         Assert.Equal((1u, 2u), (facts.Local.Timeline.Value, facts.LeaderTimeline.Value));
         Assert.False(facts.LocalInRecovery);
         Assert.False(facts.LeaderInRecovery);
-        Assert.Equal(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).SystemIdentifier,
-            facts.LeaderSystemIdentifier);
+        Assert.Equal(
+            Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).SystemIdentifier,
+            facts.LeaderSystemIdentifier
+        );
         var line = Assert.Single(facts.LeaderHistory);
         Assert.Equal(1u, line.ParentTimeline.Value);
         Assert.True(facts.Local.Lsn > line.SwitchPoint);
@@ -34,19 +36,24 @@ public class A_diverged_server
         Assert.Equal(line, Assert.Single(history!.Lines));
         Assert.Null(await b.Server.ReadHistoryAsync(new(3), TestServer.Stop));
 
-        var own =
-            await File.ReadAllTextAsync(Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"), TestServer.Stop);
+        var own = await File.ReadAllTextAsync(
+            Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"),
+            TestServer.Stop
+        );
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
         Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
         Assert.False(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).Damaged); // at once: it decides what comes next
-        Assert.Equal(own,
-            await File.ReadAllTextAsync(
-                Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"), TestServer.Stop));
+        Assert.Equal(
+            own,
+            await File.ReadAllTextAsync(Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"), TestServer.Stop)
+        );
 
         await FollowAsync(a, b);
         Assert.Equal("kept,shared", await a.AskAsync("SELECT string_agg(x, ',' ORDER BY x) FROM t"));
         Assert.Equal(
-            a.Options.Port.ToString(System.Globalization.CultureInfo.InvariantCulture), await a.AskAsync("SHOW port"));
+            a.Options.Port.ToString(System.Globalization.CultureInfo.InvariantCulture),
+            await a.AskAsync("SHOW port")
+        );
     }
 
     [Fact]
@@ -128,7 +135,12 @@ public class A_diverged_server
         await b.StartAsync(asPrimary: false);
         await PromoteAsync(b);
         await a.AskAsync("INSERT INTO t VALUES ('lost')");
-        await Eventually.HoldsAsync("c has the row", TestServer.Soon, async () => await ahead.AskAsync("SELECT count(*) FROM t") == "2", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "c has the row",
+            TestServer.Soon,
+            async () => await ahead.AskAsync("SELECT count(*) FROM t") == "2",
+            TestServer.Stop
+        );
 
         var facts = await ahead.Server.CompareAsync(b.Upstream, TestServer.Stop);
         Assert.Equal((3u, true), (facts.LeaderTimeline.Value, Divergence.Judge(facts)));
@@ -182,15 +194,30 @@ public class A_diverged_server
         await PromoteAsync(a);
         await using var b = await a.ReplicaAsync("b");
         await ShareARowAsync(a, b);
-        var switched = (await a.AskAsync("SELECT file_name || ' ' || file_offset FROM pg_walfile_name_offset(pg_switch_wal())"))!.Split(' ');
+        var switched = (
+            await a.AskAsync("SELECT file_name || ' ' || file_offset FROM pg_walfile_name_offset(pg_switch_wal())")
+        )!.Split(' ');
         var end = (await a.ProbeAsync()).Flushed;
-        await Eventually.HoldsAsync("b has the whole file", TestServer.Soon, async () => await b.ProbeAsync() is var sql && sql.Received >= end && sql.Replayed >= end, TestServer.Stop);
-        using var wal = File.OpenHandle(Path.Combine(b.Options.DataDirectory, "pg_wal", switched[0]), access: FileAccess.Write, share: FileShare.ReadWrite);
+        await Eventually.HoldsAsync(
+            "b has the whole file",
+            TestServer.Soon,
+            async () => await b.ProbeAsync() is var sql && sql.Received >= end && sql.Replayed >= end,
+            TestServer.Stop
+        );
+        using var wal = File.OpenHandle(
+            Path.Combine(b.Options.DataDirectory, "pg_wal", switched[0]),
+            access: FileAccess.Write,
+            share: FileShare.ReadWrite
+        );
 
         RandomAccess.Write(wal, "old WAL"u8, RandomAccess.GetLength(wal) - 100);
         Assert.True((await b.Server.CompareAsync(a.Upstream, TestServer.Stop)).IsSameTimeline);
 
-        RandomAccess.Write(wal, "another"u8, long.Parse(switched[1], System.Globalization.CultureInfo.InvariantCulture) - 8);
+        RandomAccess.Write(
+            wal,
+            "another"u8,
+            long.Parse(switched[1], System.Globalization.CultureInfo.InvariantCulture) - 8
+        );
         Assert.False((await b.Server.CompareAsync(a.Upstream, TestServer.Stop)).IsSameTimeline);
     }
 
@@ -237,21 +264,35 @@ public class A_diverged_server
 
         // it has served: moved aside
         Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
-        await Eventually.HoldsAsync("the directory is empty", TestServer.Soon, () => a.Server.Latest.Directory is DataDirectory.Empty, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the directory is empty",
+            TestServer.Soon,
+            () => a.Server.Latest.Directory is DataDirectory.Empty,
+            TestServer.Stop
+        );
     }
 
     internal static async Task ShareARowAsync(TestServer a, TestServer b)
     {
         await a.AskAsync("CREATE TABLE t AS SELECT 'shared' AS x");
-        await Eventually.HoldsAsync("b has the row", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).Replayed >= (await a.ProbeAsync()).Flushed, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b has the row",
+            TestServer.Soon,
+            async () => (await b.ProbeAsync()).Replayed >= (await a.ProbeAsync()).Flushed,
+            TestServer.Stop
+        );
     }
 
     internal static async Task PromoteAsync(TestServer server, bool checkpoint = true, Timeline next = default)
     {
         TestServer.Succeeds(await server.Server.PromoteAsync(next, TestServer.In(5), TestServer.Stop));
-        Assert.True(await server.Server.WaitForControlStateAsync(
-            [ControlState.InProduction], TestServer.In(20), TestServer.Stop));
+        Assert.True(
+            await server.Server.WaitForControlStateAsync(
+                [ControlState.InProduction],
+                TestServer.In(20),
+                TestServer.Stop
+            )
+        );
         if (checkpoint)
         {
             TestServer.Succeeds(await server.Server.CheckpointAsync(TestServer.Soon, TestServer.Stop));
@@ -260,13 +301,24 @@ public class A_diverged_server
 
     internal static async Task FollowAsync(TestServer replica, TestServer leader)
     {
-        TestServer.Succeeds(await leader.Server.ChangeSlotsAsync(
-            [new SlotChange.CreatePhysical(replica.Options.Name)], TestServer.Stop));
+        TestServer.Succeeds(
+            await leader.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical(replica.Options.Name)], TestServer.Stop)
+        );
         await replica.StartAsync(asPrimary: false, leader.Upstream);
-        await Eventually.HoldsAsync($"{replica.Options.Name} streams from {leader.Options.Name}", TestServer.Soon, async () =>
-            (await leader.ProbeAsync()).WalSenders.Any(sender => sender.ApplicationName == replica.Options.Name
-                && sender.State == "streaming"), TestServer.Stop);
-        await Eventually.HoldsAsync("it has replayed everything", TestServer.Soon, async () =>
-            (await replica.ProbeAsync()).Replayed >= (await leader.ProbeAsync()).Flushed, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            $"{replica.Options.Name} streams from {leader.Options.Name}",
+            TestServer.Soon,
+            async () =>
+                (await leader.ProbeAsync()).WalSenders.Any(sender =>
+                    sender.ApplicationName == replica.Options.Name && sender.State == "streaming"
+                ),
+            TestServer.Stop
+        );
+        await Eventually.HoldsAsync(
+            "it has replayed everything",
+            TestServer.Soon,
+            async () => (await replica.ProbeAsync()).Replayed >= (await leader.ProbeAsync()).Flushed,
+            TestServer.Stop
+        );
     }
 }

@@ -5,7 +5,8 @@ namespace HaAgent.Postgres.Tests;
 
 public class A_file_of_the_operator
 {
-    private const string FromBaseFile = "SELECT count(*) FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.base.conf'";
+    private const string FromBaseFile =
+        "SELECT count(*) FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.base.conf'";
 
     [Fact]
     public async Task Named_as_custom_conf_counts_below_the_parameters_and_in_place_of_the_base_file()
@@ -18,11 +19,17 @@ public class A_file_of_the_operator
             section["custom_conf"] = custom;
             section["parameters"]!["work_mem"] = "12MB";
         });
-        Assert.Equal(("12MB", "66MB"), (await a.AskAsync("SHOW work_mem"), await a.AskAsync("SHOW maintenance_work_mem")));
+        Assert.Equal(
+            ("12MB", "66MB"),
+            (await a.AskAsync("SHOW work_mem"), await a.AskAsync("SHOW maintenance_work_mem"))
+        );
         Assert.Equal("0", await a.AskAsync(FromBaseFile));
 
         await ReloadAsync(a, section => section.Remove("custom_conf"));
-        Assert.Equal(("12MB", "64MB"), (await a.AskAsync("SHOW work_mem"), await a.AskAsync("SHOW maintenance_work_mem")));
+        Assert.Equal(
+            ("12MB", "64MB"),
+            (await a.AskAsync("SHOW work_mem"), await a.AskAsync("SHOW maintenance_work_mem"))
+        );
         Assert.NotEqual("0", await a.AskAsync(FromBaseFile));
     }
 
@@ -33,7 +40,12 @@ public class A_file_of_the_operator
         await a.StopAsync();
         const string Rules = "local all all scram-sha-256\nhost all all 192.0.2.7/32 reject\n";
         const string Maps = "theirs root postgres\n";
-        string[] files = [.. new[] { "rules.conf", "maps.conf", "pg_hba.conf", "pg_ident.conf" }.Select(name => Path.Combine(a.Options.DataDirectory, name))];
+        string[] files =
+        [
+            .. new[] { "rules.conf", "maps.conf", "pg_hba.conf", "pg_ident.conf" }.Select(name =>
+                Path.Combine(a.Options.DataDirectory, name)
+            ),
+        ];
         await File.WriteAllTextAsync(files[0], Rules, TestServer.Stop);
         await File.WriteAllTextAsync(files[1], Maps, TestServer.Stop);
         var before = files.Select(File.ReadAllText).ToList();

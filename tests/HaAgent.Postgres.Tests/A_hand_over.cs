@@ -52,25 +52,38 @@ public class A_hand_over
             var parameters = configuration["postgresql"]!["parameters"]!;
             parameters["update_process_title"] = (JsonNode)"off";
             parameters["archive_mode"] = (JsonNode)"on";
-            parameters["archive_command"] = (JsonNode)"while ! test -e let-go-%f; do test -e PG_VERSION || exit 1; sleep 0.1; done"; // it ends with its directory
+            parameters["archive_command"] = (JsonNode)
+                "while ! test -e let-go-%f; do test -e PG_VERSION || exit 1; sleep 0.1; done"; // it ends with its directory
         });
         await a.AskAsync("SELECT pg_switch_wal()");
         await a.AskAsync("SELECT txid_current()");
         await a.AskAsync("SELECT pg_switch_wal()");
         a.Server.Signal(StopMode.Fast);
-        Assert.True(await a.Server.WaitForControlStateAsync([ControlState.ShutDown], TestServer.In(30), TestServer.Stop));
+        Assert.True(
+            await a.Server.WaitForControlStateAsync([ControlState.ShutDown], TestServer.In(30), TestServer.Stop)
+        );
         var (before, first) = (await WaitsForAsync(), ToArchive()[0]);
 
         await File.WriteAllTextAsync(Path.Combine(a.Options.DataDirectory, $"let-go-{first}"), "", TestServer.Stop);
 
-        await Eventually.HoldsAsync("the text has changed", TestServer.Soon, async () => await WaitsForAsync() != before, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the text has changed",
+            TestServer.Soon,
+            async () => await WaitsForAsync() != before,
+            TestServer.Stop
+        );
         Assert.Contains($"still to be archived: {ToArchive().Count}", await WaitsForAsync(), StringComparison.Ordinal);
         a.Server.Kill();
 
         Task<string> WaitsForAsync() => a.Server.WhatKeepsAStopAsync(TestServer.In(30), TestServer.Stop);
 
-        List<string> ToArchive() => [.. Directory.EnumerateFiles(Path.Combine(a.Options.DataDirectory, "pg_wal", "archive_status"), "*.ready")
-            .Select(file => Path.GetFileNameWithoutExtension(file)).Order()];
+        List<string> ToArchive() =>
+            [
+                .. Directory
+                    .EnumerateFiles(Path.Combine(a.Options.DataDirectory, "pg_wal", "archive_status"), "*.ready")
+                    .Select(file => Path.GetFileNameWithoutExtension(file))
+                    .Order(),
+            ];
     }
 
     /// <summary>Without help PostgreSQL waits for <c>wal_sender_timeout</c>, which is a minute, and takes no clients meanwhile.</summary>
@@ -80,19 +93,34 @@ public class A_hand_over
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
         await SendsAsync(a);
-        var receiver = LinuxProcesses.WorkingBelow(b.Options.DataDirectory).Single(p => p.Title.Contains("walreceiver", StringComparison.Ordinal)).Pid;
+        var receiver = LinuxProcesses
+            .WorkingBelow(b.Options.DataDirectory)
+            .Single(p => p.Title.Contains("walreceiver", StringComparison.Ordinal))
+            .Pid;
         LinuxProcesses.Send(receiver, Signal.Stop);
         try
         {
-            await a.AskAsync("SELECT count(pg_logical_emit_message(false, '', repeat('x', 1000000))) FROM generate_series(1, 30)");
+            await a.AskAsync(
+                "SELECT count(pg_logical_emit_message(false, '', repeat('x', 1000000))) FROM generate_series(1, 30)"
+            );
             await WaitUntilWalSenderIsBlockedAsync(a);
             a.Server.Signal(StopMode.Fast);
-            await Eventually.HoldsAsync("its clients are gone, and it waits for the replica", TestServer.Soon, async () =>
-                (await a.Server.WhatKeepsAStopAsync(TestServer.In(30), TestServer.Stop)).Contains("still sending", StringComparison.Ordinal), TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "its clients are gone, and it waits for the replica",
+                TestServer.Soon,
+                async () =>
+                    (await a.Server.WhatKeepsAStopAsync(TestServer.In(30), TestServer.Stop)).Contains(
+                        "still sending",
+                        StringComparison.Ordinal
+                    ),
+                TestServer.Stop
+            );
 
             await a.Server.EndHungWalSendersAsync(TestServer.Stop);
 
-            Assert.True(await a.Server.WaitForControlStateAsync([ControlState.ShutDown], TestServer.In(30), TestServer.Stop));
+            Assert.True(
+                await a.Server.WaitForControlStateAsync([ControlState.ShutDown], TestServer.In(30), TestServer.Stop)
+            );
         }
         finally
         {
@@ -121,18 +149,28 @@ public class A_hand_over
             // The kernel does not wake a sender for a little free room. A commit does, and the walsender then uses it.
             await primary.AskAsync("SELECT txid_current()");
             await Eventually.HoldsAsync(
-                "the walsender sleeps", TestServer.Soon, () => IsWalSenderAsleep(primary), TestServer.Stop);
+                "the walsender sleeps",
+                TestServer.Soon,
+                () => IsWalSenderAsleep(primary),
+                TestServer.Stop
+            );
             return before is { Length: > 0 } && before == await primary.AskAsync(BlockedAt);
         }
     }
 
     /// <summary>The wait event also stays set while a process that was woken up waits for a CPU.</summary>
-    private static bool IsWalSenderAsleep(TestServer primary) => LinuxProcesses
-        .WorkingBelow(primary.Options.DataDirectory)
-        .Where(process => process.Title.Contains("walsender", StringComparison.Ordinal))
-        .All(process => File.ReadAllText($"/proc/{process.Pid}/stat").Contains(") S ", StringComparison.Ordinal));
+    private static bool IsWalSenderAsleep(TestServer primary) =>
+        LinuxProcesses
+            .WorkingBelow(primary.Options.DataDirectory)
+            .Where(process => process.Title.Contains("walsender", StringComparison.Ordinal))
+            .All(process => File.ReadAllText($"/proc/{process.Pid}/stat").Contains(") S ", StringComparison.Ordinal));
 
     /// <summary>The replica's own word comes too early: it says "streaming" before it has asked for WAL.</summary>
-    private static Task SendsAsync(TestServer primary) => Eventually.HoldsAsync("it sends WAL to its replica", TestServer.Soon, async () =>
-        (await primary.ProbeAsync()).WalSenders.Any(sender => sender.State == "streaming"), TestServer.Stop);
+    private static Task SendsAsync(TestServer primary) =>
+        Eventually.HoldsAsync(
+            "it sends WAL to its replica",
+            TestServer.Soon,
+            async () => (await primary.ProbeAsync()).WalSenders.Any(sender => sender.State == "streaming"),
+            TestServer.Stop
+        );
 }

@@ -20,7 +20,9 @@ public class A_killed_postmaster
         var left = ProcScan.MembersOf([a.Options.DataDirectory]).FindAll(member => member.IsChild);
         Assert.Contains(left, member => member.Pid == client.ProcessID);
         left.ForEach(member => Send(member.Pid, PidFd.SigStop)); // from here on no signal but SIGKILL ends them
-        var leftAtTheEnd = new TaskCompletionSource<List<ProcEntry>>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var leftAtTheEnd = new TaskCompletionSource<List<ProcEntry>>(
+            TaskCreationOptions.RunContinuationsAsynchronously
+        );
         a.Server.Changed += () =>
         {
             if (a.Server.Latest.Process is ServerProcess.None)
@@ -40,9 +42,14 @@ public class A_killed_postmaster
         await using var a = await TestServer.PrimaryAsync();
         var running = a.AskAsync("DO $$ BEGIN LOOP END LOOP; END $$");
         var backend = int.Parse(
-            await Eventually.YieldsAsync("a busy backend", TestServer.Soon, () =>
-                a.AskAsync("SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO %' AND state = 'active'"), TestServer.Stop),
-            CultureInfo.InvariantCulture);
+            await Eventually.YieldsAsync(
+                "a busy backend",
+                TestServer.Soon,
+                () => a.AskAsync("SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO %' AND state = 'active'"),
+                TestServer.Stop
+            ),
+            CultureInfo.InvariantCulture
+        );
 
         Send(a.Pid, PidFd.SigKill);
 
@@ -57,20 +64,32 @@ public class A_killed_postmaster
     {
         await using var a = await TestServer.PrimaryAsync();
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        await socket.ConnectAsync(new UnixDomainSocketEndPoint(Path.Combine(a.Folder, $".s.PGSQL.{a.Options.Port}")), TestServer.Stop);
+        await socket.ConnectAsync(
+            new UnixDomainSocketEndPoint(Path.Combine(a.Folder, $".s.PGSQL.{a.Options.Port}")),
+            TestServer.Stop
+        );
         var unnamed = 0;
-        await Eventually.HoldsAsync("a backend that waits for its first packet", TestServer.Soon, () =>
-        {
-            unnamed = Unnamed();
-            return unnamed != 0 && TrySend(unnamed, PidFd.SigStop) && Unnamed() == unnamed; // others are born too, and have their names or end soon
-        }, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "a backend that waits for its first packet",
+            TestServer.Soon,
+            () =>
+            {
+                unnamed = Unnamed();
+                return unnamed != 0 && TrySend(unnamed, PidFd.SigStop) && Unnamed() == unnamed; // others are born too, and have their names or end soon
+            },
+            TestServer.Stop
+        );
 
         Send(a.Pid, PidFd.SigKill);
 
         Assert.True(await a.Server.WaitForExitAsync(TestServer.In(20), TestServer.Stop));
         Assert.False(IsThere(a, unnamed));
 
-        int Unnamed() => ProcScan.MembersOf([a.Options.DataDirectory]).Find(member => member.ParentPid == a.Pid && !member.IsChild).Pid;
+        int Unnamed() =>
+            ProcScan
+                .MembersOf([a.Options.DataDirectory])
+                .Find(member => member.ParentPid == a.Pid && !member.IsChild)
+                .Pid;
     }
 
     /// <summary>Or a server that somebody starts at that moment would be taken for what the last one has left.</summary>
@@ -88,17 +107,30 @@ public class A_killed_postmaster
         await using var a = await TestServer.PrimaryAsync();
         await using var source = a.DataSource();
         await using var client = await source.OpenConnectionAsync(TestServer.Stop);
-        var (postmaster, left) = (a.Pid, ProcScan.MembersOf([a.Options.DataDirectory]).FindAll(member => member.IsChild));
+        var (postmaster, left) = (
+            a.Pid,
+            ProcScan.MembersOf([a.Options.DataDirectory]).FindAll(member => member.IsChild)
+        );
         left.ForEach(member => Send(member.Pid, PidFd.SigStop));
 
         await a.RestartAgentAsync(async () =>
         {
             Send(postmaster, PidFd.SigKill);
-            await Eventually.HoldsAsync("the postmaster has gone", TestServer.Soon, () => !IsThere(a, postmaster), TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "the postmaster has gone",
+                TestServer.Soon,
+                () => !IsThere(a, postmaster),
+                TestServer.Stop
+            );
             Assert.Contains(left, member => member.Pid == client.ProcessID && IsThere(a, member.Pid));
         });
 
-        await Eventually.HoldsAsync("what it left has gone", TestServer.Soon, () => !left.Exists(member => IsThere(a, member.Pid)), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "what it left has gone",
+            TestServer.Soon,
+            () => !left.Exists(member => IsThere(a, member.Pid)),
+            TestServer.Stop
+        );
         await a.StartAsync(asPrimary: true);
     }
 

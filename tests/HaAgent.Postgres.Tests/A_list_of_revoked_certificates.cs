@@ -32,14 +32,25 @@ public sealed class A_list_of_revoked_certificates : IDisposable
         Assert.False(Signed(Ed25519, _foreign, issuer).IsFrom(another));
     }
 
-    private X509Certificate2 Certificate(string name) => new CertificateRequest(name, _key, HashAlgorithmName.SHA256)
-        .CreateSelfSigned(DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1));
+    private X509Certificate2 Certificate(string name) =>
+        new CertificateRequest(name, _key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddHours(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
 
     private static RevocationList Signed(string algorithm, ECDsa key, X509Certificate2 issuer)
     {
         var der = new CertificateRevocationListBuilder().Build(
-            issuer.SubjectName, new Signature(algorithm, key), 1, DateTimeOffset.UtcNow.AddDays(1), HashAlgorithmName.SHA1,
-            X509AuthorityKeyIdentifierExtension.CreateFromIssuerNameAndSerialNumber(issuer.SubjectName, issuer.SerialNumberBytes.Span));
+            issuer.SubjectName,
+            new Signature(algorithm, key),
+            1,
+            DateTimeOffset.UtcNow.AddDays(1),
+            HashAlgorithmName.SHA1,
+            X509AuthorityKeyIdentifierExtension.CreateFromIssuerNameAndSerialNumber(
+                issuer.SubjectName,
+                issuer.SerialNumberBytes.Span
+            )
+        );
         return Assert.IsType<RevocationList>(RevocationList.TryParse(der));
     }
 

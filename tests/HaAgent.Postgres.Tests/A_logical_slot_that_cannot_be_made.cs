@@ -8,14 +8,20 @@ public class A_logical_slot_that_cannot_be_made
     [Fact]
     public async Task Is_named_with_the_reason_and_is_in_the_way_of_no_other()
     {
-        await using var primary = await TestServer.PrimaryAsync(dynamicConfig: new() { ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["wal_level"] = "logical" } } });
+        await using var primary = await TestServer.PrimaryAsync(
+            dynamicConfig: new()
+            {
+                ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["wal_level"] = "logical" } },
+            }
+        );
         var made = await primary.Server.ChangeSlotsAsync(
             [
                 new SlotChange.CreateLogical("cdc", "postgres", "wal2json_is_not_here"),
                 new SlotChange.CreateLogical("orders", "no_such_database", "pgoutput"),
                 new SlotChange.CreateLogical("reports", "postgres", "pgoutput"),
             ],
-            TestServer.Stop);
+            TestServer.Stop
+        );
         Assert.False(made.Done);
         Assert.Contains("cdc: ", made.Detail, StringComparison.Ordinal);
         Assert.Contains("wal2json_is_not_here", made.Detail, StringComparison.Ordinal);

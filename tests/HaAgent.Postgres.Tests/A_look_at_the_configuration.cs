@@ -38,7 +38,11 @@ public class A_look_at_the_configuration
 
         await a.AskAsync("ALTER SYSTEM SET shared_buffers = '40MB'"); // configured otherwise
         await a.AskAsync("ALTER SYSTEM SET max_locks_per_transaction = 99"); // without effect: each start is given another value
-        await File.AppendAllTextAsync(Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"), "max_pred_locks_per_transaction = 99\n", TestServer.Stop);
+        await File.AppendAllTextAsync(
+            Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"),
+            "max_pred_locks_per_transaction = 99\n",
+            TestServer.Stop
+        );
         Assert.Equal(5, (await ApplyAsync(a, force: true)).PendingRestart.Length);
         Assert.Equal(5, (await ApplyAsync(a)).PendingRestart.Length);
 
@@ -49,5 +53,6 @@ public class A_look_at_the_configuration
     private static Task<ApplyResult> ApplyAsync(TestServer server, bool force = false) =>
         server.Server.ApplyAsync(new(IsPrimary: true, null, force), TestServer.Stop);
 
-    private static int Count(TestServer server, string text) => server.Log.Lines.Count(line => line.Contains(text, StringComparison.Ordinal));
+    private static int Count(TestServer server, string text) =>
+        server.Log.Lines.Count(line => line.Contains(text, StringComparison.Ordinal));
 }

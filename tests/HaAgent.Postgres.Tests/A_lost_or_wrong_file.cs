@@ -29,7 +29,8 @@ public class A_lost_or_wrong_file
     public async Task A_file_of_rules_that_is_not_there_gives_way_to_the_configured_rules()
     {
         await using var a = await TestServer.PrimaryAsync(change: configuration =>
-            configuration["postgresql"]!["parameters"]!["hba_file"] = "/nowhere/pg_hba.conf");
+            configuration["postgresql"]!["parameters"]!["hba_file"] = "/nowhere/pg_hba.conf"
+        );
 
         Assert.Equal(Path.Combine(a.Options.DataDirectory, "pg_hba.conf"), await a.AskAsync("SHOW hba_file"));
         Assert.Contains("/nowhere/pg_hba.conf does not exist", a.Log.ToString(), StringComparison.Ordinal);
@@ -55,7 +56,8 @@ public class A_lost_or_wrong_file
     public async Task A_locale_that_the_system_lacks_is_named_and_nothing_is_removed()
     {
         await using var a = await TestServer.OpenAsync(change: configuration =>
-            configuration["bootstrap"]!["initdb"] = new JsonArray(new JsonObject { ["locale"] = "xx_XX.UTF-8" }));
+            configuration["bootstrap"]!["initdb"] = new JsonArray(new JsonObject { ["locale"] = "xx_XX.UTF-8" })
+        );
         var data = Directory.CreateDirectory(a.Options.DataDirectory).FullName;
         var inode = Config.UnixFile.Identity(data);
 

@@ -26,14 +26,20 @@ public class A_map_of_users
         });
 
         // The postmaster reads its maps after it has told the others to read theirs.
-        await Eventually.HoldsAsync("the writer is let in", TestServer.Soon, () => IsLetInAsync(a, "writer"), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the writer is let in",
+            TestServer.Soon,
+            () => IsLetInAsync(a, "writer"),
+            TestServer.Stop
+        );
         Assert.False(await IsLetInAsync(a, "reader"));
     }
 
     private static async Task<bool> IsLetInAsync(TestServer server, string user)
     {
         await using var connection = new NpgsqlConnection(
-            $"Host={server.Folder};Port={server.Options.Port};Username={user};Database=postgres;Pooling=false");
+            $"Host={server.Folder};Port={server.Options.Port};Username={user};Database=postgres;Pooling=false"
+        );
         try
         {
             await connection.OpenAsync(TestServer.Stop);

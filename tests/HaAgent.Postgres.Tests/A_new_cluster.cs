@@ -22,7 +22,9 @@ public class A_new_cluster
         Assert.True(sql.Flushed.IsKnown);
         Assert.True(sql.CheckpointOnCurrentTimeline);
         Assert.Equal(
-            "t", await a.AskAsync("SELECT rolreplication::text::char(1) FROM pg_roles WHERE rolname = 'replicator'"));
+            "t",
+            await a.AskAsync("SELECT rolreplication::text::char(1) FROM pg_roles WHERE rolname = 'replicator'")
+        );
 
         await a.StopAsync();
         var facts = await a.Server.ReadControlAsync(TestServer.Stop);
@@ -38,8 +40,12 @@ public class A_new_cluster
         await using var a = await TestServer.PrimaryAsync();
         await a.AskAsync("CREATE TABLE t AS SELECT 1 AS x");
         await using var b = await a.ReplicaAsync("b");
-        await Eventually.HoldsAsync("b streams", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b streams",
+            TestServer.Soon,
+            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            TestServer.Stop
+        );
         var replica = await b.ProbeAsync();
         Assert.True(replica.InRecovery);
         Assert.Equal(1u, replica.Timeline.Value);
@@ -50,9 +56,15 @@ public class A_new_cluster
 
         await a.StopAsync();
         TestServer.Succeeds(await b.Server.PromoteAsync(default, TestServer.In(5), TestServer.Stop));
-        Assert.True(await b.Server.WaitForControlStateAsync(
-            [ControlState.InProduction], TestServer.In(20), TestServer.Stop));
-        await Eventually.HoldsAsync("b is primary", TestServer.Soon, async () => !(await b.ProbeAsync()).InRecovery, TestServer.Stop);
+        Assert.True(
+            await b.Server.WaitForControlStateAsync([ControlState.InProduction], TestServer.In(20), TestServer.Stop)
+        );
+        await Eventually.HoldsAsync(
+            "b is primary",
+            TestServer.Soon,
+            async () => !(await b.ProbeAsync()).InRecovery,
+            TestServer.Stop
+        );
         Assert.Equal(2u, (await b.ProbeAsync()).Timeline.Value);
         Assert.Equal("1", await b.AskAsync("SELECT x FROM t"));
     }

@@ -8,8 +8,7 @@ namespace HaAgent.Postgres.Tests;
 
 public class A_parameter_catalogue
 {
-    private static readonly ParameterCatalog Full = ParameterCatalog.FromServer(
-    [
+    private static readonly ParameterCatalog Full = ParameterCatalog.FromServer([
         new("work_mem", "integer", "kB", "64", "2147483647", [], "user"),
         new("checkpoint_completion_target", "real", null, "0", "1", [], "sighup"),
         new("vacuum_cost_delay", "real", "ms", "0", "100", [], "user"),
@@ -23,29 +22,57 @@ public class A_parameter_catalogue
     [Theory]
     [InlineData("work_mem", "16MB", "16MB", null)]
     [InlineData("work_mem", "1kB", "64", "Value=1kB of parameter=work_mem is too low, increasing to 64kB")]
-    [InlineData("WORK_MEM", "9999GB", "2147483647",
-        "Value=9999GB of parameter=work_mem is too big, decreasing to 2147483647kB")]
-    [InlineData("work_mem", "3 parsec", null,
-        "Removing integer parameter=work_mem from the config due to the invalid value=3 parsec")]
+    [InlineData(
+        "WORK_MEM",
+        "9999GB",
+        "2147483647",
+        "Value=9999GB of parameter=work_mem is too big, decreasing to 2147483647kB"
+    )]
+    [InlineData(
+        "work_mem",
+        "3 parsec",
+        null,
+        "Removing integer parameter=work_mem from the config due to the invalid value=3 parsec"
+    )]
     [InlineData("checkpoint_completion_target", "0.9", "0.9", null)]
-    [InlineData("checkpoint_completion_target", "2", "1",
-        "Value=2 of parameter=checkpoint_completion_target is too big, decreasing to 1")]
+    [InlineData(
+        "checkpoint_completion_target",
+        "2",
+        "1",
+        "Value=2 of parameter=checkpoint_completion_target is too big, decreasing to 1"
+    )]
     [InlineData("vacuum_cost_delay", "0.05s", "0.05s", null)]
-    [InlineData("vacuum_cost_delay", "0.5s", "100",
-        "Value=0.5s of parameter=vacuum_cost_delay is too big, decreasing to 100ms")]
+    [InlineData(
+        "vacuum_cost_delay",
+        "0.5s",
+        "100",
+        "Value=0.5s of parameter=vacuum_cost_delay is too big, decreasing to 100ms"
+    )]
     [InlineData("wal_compression", "PGLZ", "PGLZ", null)]
     [InlineData("wal_compression", "yes", "yes", null)]
-    [InlineData("wal_compression", "zip", null,
-        "Removing enum parameter=wal_compression from the config due to the invalid value=zip")]
+    [InlineData(
+        "wal_compression",
+        "zip",
+        null,
+        "Removing enum parameter=wal_compression from the config due to the invalid value=zip"
+    )]
     [InlineData("ssl_max_protocol_version", "", "", null)]
     [InlineData("ssl_max_protocol_version", "tlsv1.3", "tlsv1.3", null)]
     [InlineData("fsync", "maybe", null, "Removing bool parameter=fsync from the config due to the invalid value=maybe")]
-    [InlineData("block_size", "8192", null,
-        "Removing internal parameter=block_size from the config due to the invalid value=8192")]
+    [InlineData(
+        "block_size",
+        "8192",
+        null,
+        "Removing internal parameter=block_size from the config due to the invalid value=8192"
+    )]
     [InlineData("datestyle", "iso", "iso", null)]
     [InlineData("ext.thing", "x", "x", null)]
-    [InlineData("archive_comand", "push hunter2", null,
-        "Removing unexpected parameter=archive_comand value=<masked> from the config")]
+    [InlineData(
+        "archive_comand",
+        "push hunter2",
+        null,
+        "Removing unexpected parameter=archive_comand value=<masked> from the config"
+    )]
     [InlineData("nonsense", "1", null, "Removing unexpected parameter=nonsense value=1 from the config")]
     public void Keeps_clamps_or_drops(string name, string value, string? expected, string? warning)
     {
@@ -58,18 +85,20 @@ public class A_parameter_catalogue
     [Fact]
     public void That_is_coarse_neither_clamps_nor_drops_what_is_not_listed()
     {
-        var coarse =
-            ParameterCatalog.FromDescription("work_mem\tuser\tg\tINTEGER\t4096\t64\t2147483647\ts\tl\nfsync\tsighup\tg\tBOOLEAN\ton\t\t\ts\tl\n");
+        var coarse = ParameterCatalog.FromDescription(
+            "work_mem\tuser\tg\tINTEGER\t4096\t64\t2147483647\ts\tl\nfsync\tsighup\tg\tBOOLEAN\ton\t\t\ts\tl\n"
+        );
         var warnings = new List<string>();
         var result = coarse.Transform(
-            new Dictionary<string,
-                string>
+            new Dictionary<string, string>
             {
                 ["work_mem"] = "1kB",
                 ["zero_damaged_pages"] = "on",
                 ["fsync"] = "maybe",
-                ["nonsense"] = "1"
-            }, warnings.Add);
+                ["nonsense"] = "1",
+            },
+            warnings.Add
+        );
         Assert.Equal(["work_mem", "zero_damaged_pages"], result.Keys);
         Assert.Equal(2, warnings.Count);
         Assert.False(coarse.IsComplete);
@@ -79,9 +108,14 @@ public class A_parameter_catalogue
     public void Survives_in_a_file_for_the_same_version_only()
     {
         var json = Full.ToJson("key");
-        Assert.Equal(Full.Find("wal_compression")!.Values.AsEnumerable(),
-            ParameterCatalog.FromJson(json, "key")!.Find("wal_compression")!.Values);
-        Assert.Equal(["", "TLSv1.2", "TLSv1.3"], ParameterCatalog.FromJson(json, "key")!.Find("ssl_max_protocol_version")!.Values);
+        Assert.Equal(
+            Full.Find("wal_compression")!.Values.AsEnumerable(),
+            ParameterCatalog.FromJson(json, "key")!.Find("wal_compression")!.Values
+        );
+        Assert.Equal(
+            ["", "TLSv1.2", "TLSv1.3"],
+            ParameterCatalog.FromJson(json, "key")!.Find("ssl_max_protocol_version")!.Values
+        );
         Assert.Null(ParameterCatalog.FromJson(json, "other"));
         Assert.Null(ParameterCatalog.FromJson("{broken", "key"));
     }

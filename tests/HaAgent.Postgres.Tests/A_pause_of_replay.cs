@@ -36,7 +36,9 @@ public class A_pause_of_replay
         await b.Server.ResumeReplayAsync(TestServer.Stop); // it may be gone before it can answer
 
         Assert.True(await b.Server.WaitForExitAsync(TestServer.In(30), TestServer.Stop), "the server goes on");
-        Assert.Contains(b.Log.Lines, line => line.Contains("max_connections is 100 here and 120 on the primary", StringComparison.Ordinal));
+        Assert.Contains(b.Log.Lines, line =>
+            line.Contains("max_connections is 100 here and 120 on the primary", StringComparison.Ordinal)
+        );
         await b.StartAsync(asPrimary: false, a.Upstream);
         Assert.Equal("120", await b.AskAsync("SHOW max_connections"));
         Assert.False((await b.ProbeAsync()).ReplayPaused);
@@ -60,13 +62,17 @@ public class A_pause_of_replay
         await a.StopAsync();
 
         var steps = new JobSteps(b.Server, beforeStop: null!, TestServer.Clock); // nothing is stopped in order
-        var halted = Assert.IsType<JobResult.Failed>(await steps.PromoteAsync(new(default, TestServer.In(30)), _ => { }, TestServer.Stop));
+        var halted = Assert.IsType<JobResult.Failed>(
+            await steps.PromoteAsync(new(default, TestServer.In(30)), _ => { }, TestServer.Stop)
+        );
         Assert.Contains("replay had halted", halted.Detail, StringComparison.Ordinal);
         Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
 
         await b.StartAsync(asPrimary: false);
         Assert.Equal("120", await b.AskAsync("SHOW max_connections"));
-        Assert.IsType<JobResult.Done>(await steps.PromoteAsync(new(default, TestServer.In(30)), _ => { }, TestServer.Stop));
+        Assert.IsType<JobResult.Done>(
+            await steps.PromoteAsync(new(default, TestServer.In(30)), _ => { }, TestServer.Stop)
+        );
         Assert.False((await b.ProbeAsync()).InRecovery);
     }
 
@@ -74,14 +80,23 @@ public class A_pause_of_replay
     private static async Task RaiseLimitAsync(TestServer primary)
     {
         await primary.StopAsync();
-        primary.Server.Configure(primary.Options, new JsonObject
-        {
-            ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["max_connections"] = 120 } },
-        });
+        primary.Server.Configure(
+            primary.Options,
+            new JsonObject
+            {
+                ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["max_connections"] = 120 } },
+            }
+        );
         await primary.StartAsync(asPrimary: true);
     }
 
-    private static Task PausedAsync(TestServer server) => Eventually.HoldsAsync(
-        "replay is paused", TestServer.Soon, async () => (await server.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql
-            is SqlReading.Answered { ReplayPaused: true }, TestServer.Stop);
+    private static Task PausedAsync(TestServer server) =>
+        Eventually.HoldsAsync(
+            "replay is paused",
+            TestServer.Soon,
+            async () =>
+                (await server.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql
+                    is SqlReading.Answered { ReplayPaused: true },
+            TestServer.Stop
+        );
 }

@@ -18,28 +18,34 @@ public class A_preflight
         var problems = await CheckAsync(section => section["bin_dir"] = empty);
 
         Assert.All((string[])["postgres", "initdb", "pg_controldata", "pg_basebackup"], program =>
-            Assert.Contains($"postgresql.bin_dir = '{empty}': does not contain '{program}' in '{empty}'.", problems));
+            Assert.Contains($"postgresql.bin_dir = '{empty}': does not contain '{program}' in '{empty}'.", problems)
+        );
         Directory.Delete(empty);
         Assert.Contains(await CheckAsync(section => section["bin_dir"] = empty), problem =>
-            problem.Contains("does not exist", StringComparison.Ordinal));
+            problem.Contains("does not exist", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
     public async Task Refuses_a_data_directory_of_somebody_else_or_open_to_all()
     {
         Assert.Contains(await CheckAsync(section => section["data_dir"] = "/etc"), problem =>
-            problem.Contains("belongs to user id 0", StringComparison.Ordinal));
+            problem.Contains("belongs to user id 0", StringComparison.Ordinal)
+        );
         Assert.Contains(await CheckAsync(section => section["data_dir"] = "/nowhere/data"), problem =>
-            problem.Contains("cannot be created: / is not writable", StringComparison.Ordinal));
+            problem.Contains("cannot be created: / is not writable", StringComparison.Ordinal)
+        );
 
         var open = TestServer.NewFolder();
         await File.WriteAllTextAsync(Path.Combine(open, "PG_VERSION"), "9.6\n", TestServer.Stop);
         File.SetUnixFileMode(open, (UnixFileMode)0b111_101_101);
         Assert.Contains(await CheckAsync(section => section["data_dir"] = open), problem =>
-            problem.Contains("has mode 755", StringComparison.Ordinal));
+            problem.Contains("has mode 755", StringComparison.Ordinal)
+        );
         File.SetUnixFileMode(open, (UnixFileMode)0b111_000_000);
         Assert.Contains(await CheckAsync(section => section["data_dir"] = open), problem =>
-            problem.Contains("holds a cluster of PostgreSQL 9", StringComparison.Ordinal));
+            problem.Contains("holds a cluster of PostgreSQL 9", StringComparison.Ordinal)
+        );
         Directory.Delete(open, recursive: true);
     }
 
@@ -51,9 +57,11 @@ public class A_preflight
         var port = ((IPEndPoint)listener.LocalEndpoint).Port;
 
         Assert.Contains(await CheckAsync(section => section["listen"] = $"127.0.0.1:{port}"), problem =>
-            problem.Contains($"Port {port} is already in use", StringComparison.Ordinal));
+            problem.Contains($"Port {port} is already in use", StringComparison.Ordinal)
+        );
         Assert.Contains(await CheckAsync(section => section["listen"] = "192.0.2.1:5432"), problem =>
-            problem.Contains("is not an address of this host", StringComparison.Ordinal));
+            problem.Contains("is not an address of this host", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -75,7 +83,8 @@ public class A_preflight
         }
 
         Assert.Contains(await CheckAsync(section => section["bin_dir"] = folder), problem =>
-            problem.Contains("holds PostgreSQL 12.3", StringComparison.Ordinal));
+            problem.Contains("holds PostgreSQL 12.3", StringComparison.Ordinal)
+        );
         Directory.Delete(folder, recursive: true);
     }
 

@@ -33,9 +33,13 @@ public class A_probe
             {
                 await AskAsync(other, "SELECT pg_stat_clear_snapshot()"); // a transaction sees one and the same picture otherwise
                 return await AskAsync(
-                    other, "SELECT count(*) FROM pg_stat_activity WHERE backend_start > now() AND wait_event_type = 'Lock'") is > 0L;
+                    other,
+                    "SELECT count(*) FROM pg_stat_activity WHERE backend_start > now() AND wait_event_type = 'Lock'"
+                )
+                    is > 0L;
             },
-            TestServer.Stop);
+            TestServer.Stop
+        );
         using var postmaster = PidFd.TryOpen(a.Pid)!;
         postmaster.Send(PidFd.SigStop);
         Assert.IsType<SqlReading.Unknown>((await asked).Reading);

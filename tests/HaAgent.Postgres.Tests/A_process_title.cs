@@ -33,35 +33,77 @@ public class A_process_title
     [InlineData("postgres: demo: startup waiting for 000000010000000000000003", true)]
     [InlineData("postgres: demo: startup app 127.0.0.1(38684) idle", false)]
     [InlineData("postgres: demo: walreceiver", false)]
-    public void Tells_who_replays_WAL(string title, bool isStartup) => Assert.Equal(isStartup, BackendTitle.IsStartup(title, "demo"));
+    public void Tells_who_replays_WAL(string title, bool isStartup) =>
+        Assert.Equal(isStartup, BackendTitle.IsStartup(title, "demo"));
 
     [Theory]
-    [InlineData("1 client backend to end", ControlState.InProduction, "postgres: demo: a a [local] SELECT", "postgres: demo: checkpointer")]
-    [InlineData("the shutdown checkpoint", ControlState.ShuttingDown, "postgres: demo: checkpointer", "postgres: demo: walsender r x")]
     [InlineData(
-        "the shutdown checkpoint to begin; still sending: walsender r 10.0.0.2(5) streaming 0/3000148", ControlState.InProduction,
-        "postgres: demo: checkpointer", "postgres: demo: walsender r 10.0.0.2(5) streaming 0/3000148")]
+        "1 client backend to end",
+        ControlState.InProduction,
+        "postgres: demo: a a [local] SELECT",
+        "postgres: demo: checkpointer"
+    )]
+    [InlineData(
+        "the shutdown checkpoint",
+        ControlState.ShuttingDown,
+        "postgres: demo: checkpointer",
+        "postgres: demo: walsender r x"
+    )]
+    [InlineData(
+        "the shutdown checkpoint to begin; still sending: walsender r 10.0.0.2(5) streaming 0/3000148",
+        ControlState.InProduction,
+        "postgres: demo: checkpointer",
+        "postgres: demo: walsender r 10.0.0.2(5) streaming 0/3000148"
+    )]
     [InlineData("the shutdown checkpoint to begin", ControlState.InProduction, "postgres: demo: checkpointer ")]
     [InlineData("its last processes to end", null)]
     [InlineData("its last processes to end", ControlState.ShutDown, "postgres: demo: checkpointer ")]
     [InlineData(
-        "its last processes to end: archiver archiving 000000010000000000000003, walsender r x streaming 0/1", ControlState.ShutDown,
-        "postgres: demo: archiver archiving 000000010000000000000003", "postgres: demo: walsender r x streaming 0/1")]
+        "its last processes to end: archiver archiving 000000010000000000000003, walsender r x streaming 0/1",
+        ControlState.ShutDown,
+        "postgres: demo: archiver archiving 000000010000000000000003",
+        "postgres: demo: walsender r x streaming 0/1"
+    )]
     public void Tells_what_a_stop_waits_for(string expected, ControlState? state, params string[] titles) =>
         Assert.Equal(expected, StopText.Of(titles, "demo", state));
 
     [Fact]
-    public void Need_not_tell_how_far_the_archiver_is() => Assert.Equal(
-        "its last processes to end; WAL files still to be archived: 7", StopText.Of(["postgres: demo: archiver"], "demo", ControlState.ShutDown, toArchive: 7));
+    public void Need_not_tell_how_far_the_archiver_is() =>
+        Assert.Equal(
+            "its last processes to end; WAL files still to be archived: 7",
+            StopText.Of(["postgres: demo: archiver"], "demo", ControlState.ShutDown, toArchive: 7)
+        );
 
     [Theory]
-    [InlineData("who is behind the others", "2", "walsender r x streaming 0/9000000", "walsender r y streaming 0/4000000", "checkpointer")]
+    [InlineData(
+        "who is behind the others",
+        "2",
+        "walsender r x streaming 0/9000000",
+        "walsender r y streaming 0/4000000",
+        "checkpointer"
+    )]
     [InlineData("the only one", "1", "walsender r x streaming 0/9000000", "checkpointer")]
-    [InlineData("nobody while all have the same", "", "walsender r x streaming 0/9000000", "walsender r y streaming 0/9000000")]
+    [InlineData(
+        "nobody while all have the same",
+        "",
+        "walsender r x streaming 0/9000000",
+        "walsender r y streaming 0/9000000"
+    )]
     [InlineData("nobody while a client is there", "", "walsender r x streaming 0/9000000", "a a [local] SELECT")]
     [InlineData("nobody where nobody is", "", "checkpointer")]
     [InlineData("nobody while titles are not kept up to date", "", "walsender r x", "checkpointer")]
-    public void Tells_which_walsender_may_hold_up_a_stop(string who, string pids, params string[] children) => Assert.True(
-        pids == string.Join(' ', HungWalSenders.Among([.. children.Select((child, i) => new ProcEntry(i + 1, 0, $"postgres: demo: {child}"))], "demo").Select(p => p.Pid)),
-        who);
+    public void Tells_which_walsender_may_hold_up_a_stop(string who, string pids, params string[] children) =>
+        Assert.True(
+            pids
+                == string.Join(
+                    ' ',
+                    HungWalSenders
+                        .Among(
+                            [.. children.Select((child, i) => new ProcEntry(i + 1, 0, $"postgres: demo: {child}"))],
+                            "demo"
+                        )
+                        .Select(p => p.Pid)
+                ),
+            who
+        );
 }

@@ -44,7 +44,11 @@ public class A_promise_not_to_lead
         await File(a).SaveAsync(New(Ttl), TestServer.Stop);
         var path = $"{a.Options.DataDirectory}.haagent-promise";
         var parts = (await System.IO.File.ReadAllTextAsync(path, TestServer.Stop)).Split(' ', 2);
-        await System.IO.File.WriteAllTextAsync(path, $"{Guid.NewGuid()} {parts[1].Replace(parts[1].Split(' ')[0], "17", StringComparison.Ordinal)}", TestServer.Stop);
+        await System.IO.File.WriteAllTextAsync(
+            path,
+            $"{Guid.NewGuid()} {parts[1].Replace(parts[1].Split(' ')[0], "17", StringComparison.Ordinal)}",
+            TestServer.Stop
+        );
         Assert.InRange(File(a).Read()!.Until - Now, Ttl * 0.9, Ttl);
     }
 

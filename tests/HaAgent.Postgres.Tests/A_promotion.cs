@@ -21,7 +21,8 @@ public class A_promotion
         using var primary = new TcpListener(IPAddress.Loopback, 0);
         primary.Start();
         await using var a = await TestServer.PrimaryAsync(change: configuration =>
-            configuration["postgresql"]!["parameters"]!["wal_retrieve_retry_interval"] = (JsonNode)"60s");
+            configuration["postgresql"]!["parameters"]!["wal_retrieve_retry_interval"] = (JsonNode)"60s"
+        );
         await a.StopAsync();
         var connecting = primary.AcceptTcpClientAsync(TestServer.Stop);
         await a.StartAsync(asPrimary: false, new(new("gone"), $"postgres://{primary.LocalEndpoint}/postgres"));
@@ -30,16 +31,26 @@ public class A_promotion
         // A postmaster that stands still starts no walreceiver: this holds the moment that is else a few milliseconds long.
         LinuxProcesses.Send(a.Pid, Signal.Stop);
         connection.Dispose();
-        await Eventually.HoldsAsync("the walreceiver has ended", TestServer.Soon, () =>
-            !ProcScan.ChildTitles(a.Pid).Exists(title => title.Contains("walreceiver", StringComparison.Ordinal)), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the walreceiver has ended",
+            TestServer.Soon,
+            () => !ProcScan.ChildTitles(a.Pid).Exists(title => title.Contains("walreceiver", StringComparison.Ordinal)),
+            TestServer.Stop
+        );
         var began = Stopwatch.GetTimestamp();
         var promotion = a.Server.PromoteAsync(default, TestServer.In(5), TestServer.Stop);
-        await Eventually.HoldsAsync("PostgreSQL is told", TestServer.Soon, () =>
-            File.Exists(Path.Combine(a.Options.DataDirectory, "promote")), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "PostgreSQL is told",
+            TestServer.Soon,
+            () => File.Exists(Path.Combine(a.Options.DataDirectory, "promote")),
+            TestServer.Stop
+        );
         LinuxProcesses.Send(a.Pid, Signal.Continue);
 
         TestServer.Succeeds(await promotion);
-        Assert.True(await a.Server.WaitForControlStateAsync([ControlState.InProduction], TestServer.In(90), TestServer.Stop));
+        Assert.True(
+            await a.Server.WaitForControlStateAsync([ControlState.InProduction], TestServer.In(90), TestServer.Stop)
+        );
         Assert.InRange(Stopwatch.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(30));
     }
 }

@@ -13,22 +13,41 @@ public class A_reading
     [Fact]
     public void Counts_as_changed_when_more_than_dates_and_positions_differ()
     {
-        var answered = new SqlReading.Answered { AskedAt = new(1), InRecovery = true, Replayed = new(100) };
+        var answered = new SqlReading.Answered
+        {
+            AskedAt = new(1),
+            InRecovery = true,
+            Replayed = new(100),
+        };
         var before = PostgresReading.Nothing with { Process = new ServerProcess.Running(1, new(0)), Sql = answered };
 
-        Assert.False(ReadingBoard.Matters(
-            before, before with { Sql = answered with { AskedAt = new(2), Replayed = new(200) } }));
-        Assert.False(ReadingBoard.Matters(
-            before with { Sql = new SqlReading.Unknown("a") }, before with { Sql = new SqlReading.Unknown("b") }));
+        Assert.False(
+            ReadingBoard.Matters(before, before with { Sql = answered with { AskedAt = new(2), Replayed = new(200) } })
+        );
+        Assert.False(
+            ReadingBoard.Matters(
+                before with
+                {
+                    Sql = new SqlReading.Unknown("a"),
+                },
+                before with
+                {
+                    Sql = new SqlReading.Unknown("b"),
+                }
+            )
+        );
         Assert.True(ReadingBoard.Matters(before, before with { Sql = answered with { InRecovery = false } }));
         Assert.True(ReadingBoard.Matters(before, before with { Sql = new SqlReading.Unknown("") }));
         Assert.True(ReadingBoard.Matters(before, before with { Process = new ServerProcess.None() }));
-        Assert.True(ReadingBoard.Matters(before,
-            before with
-            {
-                Sql =
-                answered with { WalSenders = [new(1, "u", "b", null, "streaming", "async", 0, Lsn.Unknown)] }
-            }));
+        Assert.True(
+            ReadingBoard.Matters(
+                before,
+                before with
+                {
+                    Sql = answered with { WalSenders = [new(1, "u", "b", null, "streaming", "async", 0, Lsn.Unknown)] },
+                }
+            )
+        );
     }
 
     [Fact]

@@ -16,7 +16,10 @@ public class A_replication_connection_to_the_own_server
             section["use_unix_socket"] = false;
             section["use_unix_socket_repl"] = true;
             section["pg_hba"] = new JsonArray(
-                "local all all scram-sha-256", "host all all 127.0.0.1/32 scram-sha-256", "local replication all scram-sha-256");
+                "local all all scram-sha-256",
+                "host all all 127.0.0.1/32 scram-sha-256",
+                "local replication all scram-sha-256"
+            );
         });
         Assert.Equal(1u, await TimelineAsync(a));
 
@@ -48,6 +51,12 @@ public class A_replication_connection_to_the_own_server
     private static async Task<uint> TimelineAsync(TestServer server)
     {
         var timeline = new ReplayTimeline(new PostgresConnections(() => server.Server.Configuration), TestServer.Clock);
-        return (await timeline.AskAsync(PostmasterPidFile.TryRead(server.Options.DataDirectory), TestServer.Soon, TestServer.Stop)).Value;
+        return (
+            await timeline.AskAsync(
+                PostmasterPidFile.TryRead(server.Options.DataDirectory),
+                TestServer.Soon,
+                TestServer.Stop
+            )
+        ).Value;
     }
 }

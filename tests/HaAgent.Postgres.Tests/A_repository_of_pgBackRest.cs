@@ -34,7 +34,9 @@ public class A_repository_of_pgBackRest
             };
         });
         TestServer.Succeeds(await a.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("b")], TestServer.Stop));
-        TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream, SystemIdentifier: await IdentifierAsync(a)), TestServer.Stop));
+        TestServer.Succeeds(
+            await b.Server.CloneAsync(new(a.Upstream, SystemIdentifier: await IdentifierAsync(a)), TestServer.Stop)
+        );
         await b.StartAsync(asPrimary: false, a.Upstream);
         await StreamsAsync(b);
         Assert.Equal("before", await b.AskAsync("SELECT x FROM t"));
@@ -46,7 +48,12 @@ public class A_repository_of_pgBackRest
         await b.StartAsync(asPrimary: false, a.Upstream);
         await StreamsAsync(b);
         Assert.DoesNotContain("Error creating replica", b.Log.ToString(), StringComparison.Ordinal);
-        Assert.Equal(2, b.Log.Lines.Count(line => line.Contains("replica has been created using pgbackrest", StringComparison.Ordinal)));
+        Assert.Equal(
+            2,
+            b.Log.Lines.Count(line =>
+                line.Contains("replica has been created using pgbackrest", StringComparison.Ordinal)
+            )
+        );
 
         // A mistake, and the cluster as it was before.
         var target = await a.AskAsync("SELECT now()::text");
@@ -61,7 +68,8 @@ public class A_repository_of_pgBackRest
                 ["method"] = "pgbackrest",
                 ["pgbackrest"] = new JsonObject
                 {
-                    ["command"] = $"{Program(a.Folder, configuration["postgresql"]!["data_dir"]!)} --type=time '--target={target}' --target-action=promote restore",
+                    ["command"] =
+                        $"{Program(a.Folder, configuration["postgresql"]!["data_dir"]!)} --type=time '--target={target}' --target-action=promote restore",
                     ["keep_existing_recovery_conf"] = true,
                     ["no_params"] = true,
                 },
@@ -79,7 +87,10 @@ public class A_repository_of_pgBackRest
         var folder = (string)section["parameters"]!["unix_socket_directories"]!;
         section["parameters"]!["archive_mode"] = true;
         section["parameters"]!["archive_command"] = $"{Program(folder, section["data_dir"]!)} archive-push %p";
-        section["recovery_conf"] = new JsonObject { ["restore_command"] = $"{Program(folder, section["data_dir"]!)} archive-get %f \"%p\"" };
+        section["recovery_conf"] = new JsonObject
+        {
+            ["restore_command"] = $"{Program(folder, section["data_dir"]!)} archive-get %f \"%p\"",
+        };
         section["pg_hba"]!.AsArray().Insert(0, "local all postgres trust"); // pgBackRest asks as this user
     }
 
@@ -90,30 +101,46 @@ public class A_repository_of_pgBackRest
     private static string[] Options(string folder, JsonNode directory) =>
         [$"--config={folder}/pgbackrest.conf", "--stanza=demo", $"--pg1-path={directory}"];
 
-    private static Task ConfigureAsync(TestServer a) => File.WriteAllTextAsync(Path.Combine(a.Folder, "pgbackrest.conf"), $"""
-        [global]
-        repo1-path={a.Folder}/repository
-        log-path={a.Folder}
-        lock-path={a.Folder}
-        spool-path={a.Folder}/spool
+    private static Task ConfigureAsync(TestServer a) =>
+        File.WriteAllTextAsync(
+            Path.Combine(a.Folder, "pgbackrest.conf"),
+            $"""
+            [global]
+            repo1-path={a.Folder}/repository
+            log-path={a.Folder}
+            lock-path={a.Folder}
+            spool-path={a.Folder}/spool
 
-        [demo]
-        pg1-socket-path={a.Folder}
-        pg1-port={a.Options.Port}
-        pg1-user=postgres
-        """, TestServer.Stop);
+            [demo]
+            pg1-socket-path={a.Folder}
+            pg1-port={a.Options.Port}
+            pg1-user=postgres
+            """,
+            TestServer.Stop
+        );
 
     private static async Task RunAsync(TestServer a, params string[] words)
     {
         var result = await new ProcessRunner(TestServer.Clock).RunAsync(
             new("pgbackrest", [.. Options(a.Folder, a.Options.DataDirectory), .. words]),
-            TimeSpan.FromMinutes(2), TestServer.Stop);
-        Assert.SkipWhen(result.Complaint.Contains("VersionNotSupported", StringComparison.Ordinal), "this pgBackRest does not know this version of PostgreSQL yet");
+            TimeSpan.FromMinutes(2),
+            TestServer.Stop
+        );
+        Assert.SkipWhen(
+            result.Complaint.Contains("VersionNotSupported", StringComparison.Ordinal),
+            "this pgBackRest does not know this version of PostgreSQL yet"
+        );
         Assert.True(result.Succeeded, $"{words[0]}: {result.Complaint}");
     }
 
-    private static async Task<string> IdentifierAsync(TestServer server) => (await server.AskAsync("SELECT system_identifier FROM pg_control_system()"))!;
+    private static async Task<string> IdentifierAsync(TestServer server) =>
+        (await server.AskAsync("SELECT system_identifier FROM pg_control_system()"))!;
 
-    private static Task StreamsAsync(TestServer replica) => Eventually.HoldsAsync(
-        "it streams", TestServer.Soon, async () => (await replica.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+    private static Task StreamsAsync(TestServer replica) =>
+        Eventually.HoldsAsync(
+            "it streams",
+            TestServer.Soon,
+            async () => (await replica.ProbeAsync()).ReplicationState == "streaming",
+            TestServer.Stop
+        );
 }

@@ -29,11 +29,17 @@ public class A_running_server
 
         var seen = await changed.Task.WaitAsync(TimeSpan.FromSeconds(1), TestServer.Stop);
 
-        TestContext.Current.SendDiagnosticMessage($"crash seen after {Stopwatch.GetElapsedTime(killed, seen).TotalMilliseconds:0.0} ms");
+        TestContext.Current.SendDiagnosticMessage(
+            $"crash seen after {Stopwatch.GetElapsedTime(killed, seen).TotalMilliseconds:0.0} ms"
+        );
         Assert.NotNull(Assert.IsType<ServerProcess.None>(a.Server.Latest.Process).Since);
         Assert.IsType<SqlReading.Unknown>(a.Server.Latest.Sql);
-        await Eventually.HoldsAsync("the directory was looked at again", TestServer.Soon, () =>
-            a.Server.Latest.Directory is DataDirectory.Initialized { State: ControlState.InProduction }, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the directory was looked at again",
+            TestServer.Soon,
+            () => a.Server.Latest.Directory is DataDirectory.Initialized { State: ControlState.InProduction },
+            TestServer.Stop
+        );
     }
 
     [Fact]
@@ -88,8 +94,9 @@ public class A_running_server
 
         Assert.True(a.Server.Signal(StopMode.Fast));
         Assert.True(await a.Server.WaitForNoClientBackendsAsync(TestServer.In(20), TestServer.Stop));
-        Assert.True(await a.Server.WaitForControlStateAsync(
-            [ControlState.ShutDown], TestServer.In(20), TestServer.Stop));
+        Assert.True(
+            await a.Server.WaitForControlStateAsync([ControlState.ShutDown], TestServer.In(20), TestServer.Stop)
+        );
         Assert.True(await a.Server.WaitForExitAsync(TestServer.In(20), TestServer.Stop));
 
         Assert.Equal(ControlState.ShutDown, (await a.Server.ReadControlAsync(TestServer.Stop))!.State);
@@ -111,8 +118,9 @@ public class A_running_server
         Assert.Equal(ControlState.InProduction, facts!.State);
         Assert.False(facts.FinalPosition.IsKnown);
         // at once: it has ended
-        Assert.False(await a.Server.WaitForControlStateAsync(
-            [ControlState.ShutDown], TestServer.In(20), TestServer.Stop));
+        Assert.False(
+            await a.Server.WaitForControlStateAsync([ControlState.ShutDown], TestServer.In(20), TestServer.Stop)
+        );
     }
 
     [Fact]
@@ -130,9 +138,15 @@ public class A_running_server
         Assert.True(await a.Server.WaitForExitAsync(TestServer.In(5), TestServer.Stop));
         Assert.True(await a.Server.WaitForNoClientBackendsAsync(TestServer.In(5), TestServer.Stop));
 
-        TestContext.Current.SendDiagnosticMessage($"all killed after {Stopwatch.GetElapsedTime(began).TotalMilliseconds:0.0} ms");
-        await Eventually.HoldsAsync("nothing is left", TestServer.Soon, () =>
-            ProcScan.MembersOf([a.Options.DataDirectory]).Count == 0, TestServer.Stop);
+        TestContext.Current.SendDiagnosticMessage(
+            $"all killed after {Stopwatch.GetElapsedTime(began).TotalMilliseconds:0.0} ms"
+        );
+        await Eventually.HoldsAsync(
+            "nothing is left",
+            TestServer.Soon,
+            () => ProcScan.MembersOf([a.Options.DataDirectory]).Count == 0,
+            TestServer.Stop
+        );
     }
 
     [Fact]
@@ -153,13 +167,22 @@ public class A_running_server
         a.Server.ProbeSoon();
         Assert.True(a.Server.Latest.IsRunning);
         Assert.InRange(Stopwatch.GetElapsedTime(began).TotalMilliseconds, 0, 100);
-        await Eventually.HoldsAsync("the heartbeat gave up", TestServer.Soon, () => a.Server.Latest.Sql is SqlReading.Unknown, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the heartbeat gave up",
+            TestServer.Soon,
+            () => a.Server.Latest.Sql is SqlReading.Unknown,
+            TestServer.Stop
+        );
         var checkpoint = await a.Server.CheckpointAsync(TimeSpan.FromSeconds(1), TestServer.Stop);
         Assert.False(checkpoint.Done);
 
         Thaw(members);
-        await Eventually.HoldsAsync("it answers again", TestServer.Soon, async () =>
-            (await a.Server.ProbeAsync(TestServer.In(2), TestServer.Stop)).Sql is SqlReading.Answered, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "it answers again",
+            TestServer.Soon,
+            async () => (await a.Server.ProbeAsync(TestServer.In(2), TestServer.Stop)).Sql is SqlReading.Answered,
+            TestServer.Stop
+        );
     }
 
     [Fact]
@@ -169,9 +192,9 @@ public class A_running_server
         var before = await a.ProbeAsync();
         var askedAt = Instant.Now(TestServer.Clock);
 
-        var readings =
-            await Task.WhenAll(Enumerable.Range(0, 200).Select(_ =>
-                a.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)));
+        var readings = await Task.WhenAll(
+            Enumerable.Range(0, 200).Select(_ => a.Server.ProbeAsync(TestServer.In(5), TestServer.Stop))
+        );
 
         var answers = readings.Select(reading => Assert.IsType<SqlReading.Answered>(reading.Sql)).ToList();
         Assert.All(answers, answer => Assert.True(answer.AskedAt >= askedAt, "measured before it was asked for"));
@@ -206,14 +229,16 @@ public class A_running_server
     {
         await using var a = await TestServer.PrimaryAsync();
         await a.StopAsync();
-        using var stranger =
-            Process.Start(new ProcessStartInfo("sleep", ["60"]) { WorkingDirectory = a.Options.DataDirectory })!;
+        using var stranger = Process.Start(
+            new ProcessStartInfo("sleep", ["60"]) { WorkingDirectory = a.Options.DataDirectory }
+        )!;
         try
         {
             await File.WriteAllTextAsync(
                 Path.Combine(a.Options.DataDirectory, "postmaster.pid"),
                 $"{stranger.Id}\n{a.Options.DataDirectory}\n{DateTimeOffset.UtcNow.ToUnixTimeSeconds()}\n5432\n/tmp\n*\n\nready\n",
-                TestServer.Stop);
+                TestServer.Stop
+            );
             await a.RestartAgentAsync();
 
             Assert.IsType<ServerProcess.None>(a.Server.Latest.Process);
@@ -234,15 +259,23 @@ public class A_running_server
         await a.StopAsync();
         var runner = new ProcessRunner(TestServer.Clock);
         var started = await runner.RunAsync(
-            new Command(a.Server.Configuration.Tool("pg_ctl"),
-                ["start", "-D", a.Options.DataDirectory, "-l", Path.Combine(a.Folder, "manual.log"), "-w"]),
+            new Command(
+                a.Server.Configuration.Tool("pg_ctl"),
+                ["start", "-D", a.Options.DataDirectory, "-l", Path.Combine(a.Folder, "manual.log"), "-w"]
+            ),
             TestServer.Soon,
-            TestServer.Stop);
+            TestServer.Stop
+        );
         Assert.True(started.Succeeded, started.Complaint);
 
         a.Server.ProbeSoon();
 
-        await Eventually.HoldsAsync("the server is seen", TestServer.Soon, () => a.Server.Latest.Sql is SqlReading.Answered, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the server is seen",
+            TestServer.Soon,
+            () => a.Server.Latest.Sql is SqlReading.Answered,
+            TestServer.Stop
+        );
         await a.StopAsync();
     }
 
@@ -252,7 +285,9 @@ public class A_running_server
         await using var a = await TestServer.PrimaryAsync();
         await a.StopAsync();
         var start = new ProcessStartInfo(
-            a.Server.Configuration.Tool("postgres"), ["--single", "-D", a.Options.DataDirectory, "postgres"])
+            a.Server.Configuration.Tool("postgres"),
+            ["--single", "-D", a.Options.DataDirectory, "postgres"]
+        )
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -260,15 +295,25 @@ public class A_running_server
         using var single = Process.Start(start)!;
         try
         {
-            await Eventually.HoldsAsync("the single user is seen", TestServer.Soon, () =>
-            {
-                a.Server.ProbeSoon();
-                return a.Server.Latest.Process is ServerProcess.SingleUser;
-            }, TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "the single user is seen",
+                TestServer.Soon,
+                () =>
+                {
+                    a.Server.ProbeSoon();
+                    return a.Server.Latest.Process is ServerProcess.SingleUser;
+                },
+                TestServer.Stop
+            );
             Assert.False(a.Server.Signal(StopMode.Fast));
             single.StandardInput.Close();
             await single.WaitForExitAsync(TestServer.Stop);
-            await Eventually.HoldsAsync("its end is seen", TestServer.Soon, () => a.Server.Latest.Process is ServerProcess.None, TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "its end is seen",
+                TestServer.Soon,
+                () => a.Server.Latest.Process is ServerProcess.None,
+                TestServer.Stop
+            );
         }
         finally
         {

@@ -65,7 +65,10 @@ public class A_socket_in_the_data_directory
     {
         await server.StopAsync();
         await File.AppendAllTextAsync(
-            Path.Combine(server.Options.DataDirectory, "postgresql.auto.conf"), "unix_socket_directories = '.'\n", TestServer.Stop);
+            Path.Combine(server.Options.DataDirectory, "postgresql.auto.conf"),
+            "unix_socket_directories = '.'\n",
+            TestServer.Stop
+        );
         await server.StartAsync(asPrimary, follow);
     }
 }

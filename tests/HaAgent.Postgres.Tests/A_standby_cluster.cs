@@ -23,18 +23,30 @@ public class A_standby_cluster
         await b.StartAsync(asPrimary: false, remote);
 
         await StreamsAsync(b);
-        Assert.Equal("b", await a.AskAsync("SELECT application_name FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = 'dr'"));
+        Assert.Equal(
+            "b",
+            await a.AskAsync(
+                "SELECT application_name FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = 'dr'"
+            )
+        );
         Assert.Equal("false", await b.AskAsync("SHOW restore_command"));
         Assert.Equal("true %r", await b.AskAsync("SHOW archive_cleanup_command"));
         Assert.Equal("50ms", await b.AskAsync("SHOW recovery_min_apply_delay"));
         Assert.Equal("7MB", await b.AskAsync("SHOW work_mem"));
         var facts = await b.Server.CompareAsync(remote, TestServer.Stop);
-        Assert.True(facts is { Unknown: "", LeaderInRecovery: false } && facts.LeaderTimeline == facts.Local.Timeline, facts.ToString());
+        Assert.True(
+            facts is { Unknown: "", LeaderInRecovery: false } && facts.LeaderTimeline == facts.Local.Timeline,
+            facts.ToString()
+        );
 
         await using var c = await b.ReplicaAsync("c", dynamicConfig: configuration);
         await a.AskAsync("CREATE TABLE t AS SELECT 1 AS n");
-        await Eventually.HoldsAsync("c has what a wrote", TestServer.Soon, async () =>
-            await c.AskAsync("SELECT to_regclass('t') IS NOT NULL") == "True", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "c has what a wrote",
+            TestServer.Soon,
+            async () => await c.AskAsync("SELECT to_regclass('t') IS NOT NULL") == "True",
+            TestServer.Stop
+        );
         Assert.Equal("0", await c.AskAsync("SHOW recovery_min_apply_delay")); // it would come on top of the one of b
         Assert.Equal("false", await c.AskAsync("SHOW restore_command"));
         Ports.Release(nobody);
@@ -75,18 +87,26 @@ public class A_standby_cluster
         await a.StopAsync();
         var configuration = Following(null, null);
         configuration["standby_cluster"]!["create_replica_methods"] = new JsonArray("backup");
-        await using var b = await TestServer.OpenAsync("b", folder: a.Folder, dynamicConfig: configuration, change: local =>
-        {
-            var section = local["postgresql"]!;
-            section["create_replica_methods"] = new JsonArray("basebackup");
-            section["backup"] = new JsonObject
+        await using var b = await TestServer.OpenAsync(
+            "b",
+            folder: a.Folder,
+            dynamicConfig: configuration,
+            change: local =>
             {
-                ["command"] = A_custom_replica_method.Program(
-                    a.Folder, "backup", (string)section["data_dir"]!,
-                    $"""cp -a {ShellText.Quote(a.Options.DataDirectory)}/. "$DIRECTORY" """),
-                ["no_leader"] = true,
-            };
-        });
+                var section = local["postgresql"]!;
+                section["create_replica_methods"] = new JsonArray("basebackup");
+                section["backup"] = new JsonObject
+                {
+                    ["command"] = A_custom_replica_method.Program(
+                        a.Folder,
+                        "backup",
+                        (string)section["data_dir"]!,
+                        $"""cp -a {ShellText.Quote(a.Options.DataDirectory)}/. "$DIRECTORY" """
+                    ),
+                    ["no_leader"] = true,
+                };
+            }
+        );
 
         TestServer.Succeeds(await b.Server.CloneAsync(new(null), TestServer.Stop));
         await b.StartAsync(asPrimary: false, Remote(configuration));
@@ -144,19 +164,20 @@ public class A_standby_cluster
         return Remote(Following("127.0.0.1", $"{replica.Options.Port}"));
     }
 
-    private static JsonObject Following(string? host, string? port) => new()
-    {
-        ["standby_cluster"] = new JsonObject
+    private static JsonObject Following(string? host, string? port) =>
+        new()
         {
-            ["host"] = host,
-            ["port"] = port,
-            ["primary_slot_name"] = "dr",
-            ["restore_command"] = "false",
-            ["archive_cleanup_command"] = "true %r",
-            ["recovery_min_apply_delay"] = 50,
-        },
-        ["postgresql"] = new JsonObject { ["parameters_standby_leader"] = new JsonObject { ["work_mem"] = "7MB" } },
-    };
+            ["standby_cluster"] = new JsonObject
+            {
+                ["host"] = host,
+                ["port"] = port,
+                ["primary_slot_name"] = "dr",
+                ["restore_command"] = "false",
+                ["archive_cleanup_command"] = "true %r",
+                ["recovery_min_apply_delay"] = 50,
+            },
+            ["postgresql"] = new JsonObject { ["parameters_standby_leader"] = new JsonObject { ["work_mem"] = "7MB" } },
+        };
 
     private static Upstream Remote(JsonObject configuration)
     {
@@ -164,6 +185,11 @@ public class A_standby_cluster
         return new(new("remote"), standby.Address.Length > 0 ? "postgres://" + standby.Address : "", standby);
     }
 
-    private static Task StreamsAsync(TestServer server) => Eventually.HoldsAsync("it streams", TestServer.Soon, async () =>
-        (await server.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+    private static Task StreamsAsync(TestServer server) =>
+        Eventually.HoldsAsync(
+            "it streams",
+            TestServer.Soon,
+            async () => (await server.ProbeAsync()).ReplicationState == "streaming",
+            TestServer.Stop
+        );
 }

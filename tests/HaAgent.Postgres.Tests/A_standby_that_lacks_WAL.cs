@@ -54,13 +54,31 @@ public class A_standby_that_lacks_WAL
         changed["postgresql"]!["pg_hba"]!.AsArray().Insert(0, (JsonNode)"hosst all all 192.0.2.1/32 reject");
         b.Server.Configure(PostgresOptions.Read(changed, "demo", "b"), []);
 
-        var start = b.Server.StartAsync(new(AsPrimary: false, Follow: null), TestServer.In(30), TestServer.Soon, TestServer.Stop);
-        await Eventually.HoldsAsync("b waits for WAL that it does not have", TestServer.Soon, () =>
-            PostmasterPidFile.TryRead(b.Options.DataDirectory) is { } file
-            && ProcScan.ChildTitles(file.Pid).Exists(title => title.Contains("startup waiting for", StringComparison.Ordinal)), TestServer.Stop);
-        var told = await b.Server.ApplyAsync(new(IsPrimary: false, a.Upstream, Force: false, Starting: true), TestServer.Stop);
+        var start = b.Server.StartAsync(
+            new(AsPrimary: false, Follow: null),
+            TestServer.In(30),
+            TestServer.Soon,
+            TestServer.Stop
+        );
+        await Eventually.HoldsAsync(
+            "b waits for WAL that it does not have",
+            TestServer.Soon,
+            () =>
+                PostmasterPidFile.TryRead(b.Options.DataDirectory) is { } file
+                && ProcScan
+                    .ChildTitles(file.Pid)
+                    .Exists(title => title.Contains("startup waiting for", StringComparison.Ordinal)),
+            TestServer.Stop
+        );
+        var told = await b.Server.ApplyAsync(
+            new(IsPrimary: false, a.Upstream, Force: false, Starting: true),
+            TestServer.Stop
+        );
         Assert.True(told.Done, told.Detail);
-        var written = await File.ReadAllTextAsync(Path.Combine(b.Options.DataDirectory, "pg_hba.conf"), TestServer.Stop);
+        var written = await File.ReadAllTextAsync(
+            Path.Combine(b.Options.DataDirectory, "pg_hba.conf"),
+            TestServer.Stop
+        );
         Assert.Contains("hosst", written, StringComparison.Ordinal);
         Assert.Equal(StartOutcome.Running, (await start).Outcome);
 
@@ -90,9 +108,16 @@ public class A_standby_that_lacks_WAL
         var b = await a.ReplicaAsync("b");
         try
         {
-            await a.AskAsync("SELECT pg_switch_wal(); CREATE TABLE late(); SELECT pg_switch_wal(); CREATE TABLE later()");
+            await a.AskAsync(
+                "SELECT pg_switch_wal(); CREATE TABLE late(); SELECT pg_switch_wal(); CREATE TABLE later()"
+            );
             var written = (await a.ProbeAsync()).Flushed;
-            await Eventually.HoldsAsync("b has replayed it", TestServer.Soon, async () => (await b.ProbeAsync()).Replayed.Value >= written.Value, TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "b has replayed it",
+                TestServer.Soon,
+                async () => (await b.ProbeAsync()).Replayed.Value >= written.Value,
+                TestServer.Stop
+            );
             await b.StopAsync();
             Segments(b).Skip(1).ToList().ForEach(File.Delete);
             return b;
@@ -106,10 +131,22 @@ public class A_standby_that_lacks_WAL
 
     private static async Task StartInVainAsync(TestServer b, Upstream? follow)
     {
-        var result = await b.Server.StartAsync(new(AsPrimary: false, follow), TestServer.In(30), TimeSpan.Zero, TestServer.Stop);
+        var result = await b.Server.StartAsync(
+            new(AsPrimary: false, follow),
+            TestServer.In(30),
+            TimeSpan.Zero,
+            TestServer.Stop
+        );
         Assert.Equal(StartOutcome.StillStarting, result.Outcome);
-        await Eventually.HoldsAsync("b waits for WAL that it does not have", TestServer.Soon, () =>
-            ProcScan.ChildTitles(b.Pid).Exists(title => title.Contains("startup waiting for", StringComparison.Ordinal)), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b waits for WAL that it does not have",
+            TestServer.Soon,
+            () =>
+                ProcScan
+                    .ChildTitles(b.Pid)
+                    .Exists(title => title.Contains("startup waiting for", StringComparison.Ordinal)),
+            TestServer.Stop
+        );
         Assert.IsType<SqlReading.Rejecting>((await b.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql);
     }
 
@@ -121,8 +158,14 @@ public class A_standby_that_lacks_WAL
         var told = await b.Server.ApplyAsync(plan, TestServer.Stop);
 
         Assert.Equal((true, true), (told.Done, told.Reloaded));
-        await Eventually.HoldsAsync("b streams, and answers", TestServer.Soon, async () =>
-            (await b.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql is SqlReading.Answered { ReplicationState: "streaming" }, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b streams, and answers",
+            TestServer.Soon,
+            async () =>
+                (await b.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql
+                    is SqlReading.Answered { ReplicationState: "streaming" },
+            TestServer.Stop
+        );
         Assert.Equal(pid, b.Pid);
         var again = await b.Server.ApplyAsync(plan with { Starting = false }, TestServer.Stop);
         Assert.True(again.Done, again.Detail);
@@ -131,7 +174,12 @@ public class A_standby_that_lacks_WAL
     private static List<string> Segments(TestServer server)
     {
         const int NameLength = 24;
-        return [.. Directory.EnumerateFiles(Path.Combine(server.Options.DataDirectory, "pg_wal"))
-            .Where(path => Path.GetFileName(path).Length == NameLength).Order(StringComparer.Ordinal)];
+        return
+        [
+            .. Directory
+                .EnumerateFiles(Path.Combine(server.Options.DataDirectory, "pg_wal"))
+                .Where(path => Path.GetFileName(path).Length == NameLength)
+                .Order(StringComparer.Ordinal),
+        ];
     }
 }

@@ -15,7 +15,12 @@ public class A_standby_that_replays_its_own_WAL
         await b.AskAsync("SELECT pg_reload_conf()");
         await a.AskAsync("CREATE TABLE t AS SELECT generate_series(1, 1000) AS x");
         var end = (await a.ProbeAsync()).Flushed;
-        await Eventually.HoldsAsync("b has received it", TestServer.Soon, async () => (await b.ProbeAsync()).Received >= end, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b has received it",
+            TestServer.Soon,
+            async () => (await b.ProbeAsync()).Received >= end,
+            TestServer.Stop
+        );
         Assert.False((await b.ProbeAsync()).ReplaysOwnWal); // it streams, and tells all it has
         await b.StopAsync();
 
@@ -26,7 +31,12 @@ public class A_standby_that_replays_its_own_WAL
 
         await File.AppendAllTextAsync(ownFile, "recovery_min_apply_delay = 0\n", TestServer.Stop);
         await b.AskAsync("SELECT pg_reload_conf()");
-        await Eventually.HoldsAsync("b has come to the end", TestServer.Soon, async () => !(await b.ProbeAsync()).ReplaysOwnWal, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b has come to the end",
+            TestServer.Soon,
+            async () => !(await b.ProbeAsync()).ReplaysOwnWal,
+            TestServer.Stop
+        );
         Assert.True((await b.ProbeAsync()).Position >= end);
     }
 
@@ -40,6 +50,11 @@ public class A_standby_that_replays_its_own_WAL
         await b.StopAsync();
         await a.StopAsync();
         await b.StartAsync(asPrimary: false, hasUpstream ? a.Upstream : null);
-        await Eventually.HoldsAsync("b has come to the end", TestServer.Soon, async () => !(await b.ProbeAsync()).ReplaysOwnWal, TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b has come to the end",
+            TestServer.Soon,
+            async () => !(await b.ProbeAsync()).ReplaysOwnWal,
+            TestServer.Stop
+        );
     }
 }

@@ -13,8 +13,12 @@ public class A_start
         await using var a = await TestServer.PrimaryAsync();
         await a.StopAsync();
 
-        var result =
-            await a.Server.StartAsync(new(true, null), TestServer.In(-0.001), TestServer.Soon, TestServer.Stop);
+        var result = await a.Server.StartAsync(
+            new(true, null),
+            TestServer.In(-0.001),
+            TestServer.Soon,
+            TestServer.Stop
+        );
 
         Assert.Equal(StartOutcome.TooLate, result.Outcome);
         Assert.IsType<ServerProcess.None>(a.Server.Latest.Process);
@@ -29,18 +33,32 @@ public class A_start
         await a.StopAsync();
         var (path, aside) = (a.Options.DataDirectory, a.Options.DataDirectory + ".aside");
         Directory.Move(path, aside);
-        var copied = await new ProcessRunner(TimeProvider.System).RunAsync(new Command("/bin/cp", ["-a", aside, path]), TestServer.Soon, TestServer.Stop);
+        var copied = await new ProcessRunner(TimeProvider.System).RunAsync(
+            new Command("/bin/cp", ["-a", aside, path]),
+            TestServer.Soon,
+            TestServer.Stop
+        );
         Assert.True(copied.Succeeded, copied.Complaint);
         File.Delete(Path.Combine(path, "postgresql.conf"));
 
-        var result = await a.Server.StartAsync(new(true, null, ranFrom), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+        var result = await a.Server.StartAsync(
+            new(true, null, ranFrom),
+            TestServer.In(30),
+            TestServer.Soon,
+            TestServer.Stop
+        );
 
         Assert.Equal(StartOutcome.Failed, result.Outcome);
         Assert.Contains("is not the directory that PostgreSQL ran from", result.Detail, StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(path, "postgresql.conf")));
         Directory.Delete(path, recursive: true);
         Directory.Move(aside, path);
-        Assert.Equal(StartOutcome.Running, (await a.Server.StartAsync(new(true, null, ranFrom), TestServer.In(30), TestServer.Soon, TestServer.Stop)).Outcome);
+        Assert.Equal(
+            StartOutcome.Running,
+            (
+                await a.Server.StartAsync(new(true, null, ranFrom), TestServer.In(30), TestServer.Soon, TestServer.Stop)
+            ).Outcome
+        );
     }
 
     [Fact]
@@ -48,8 +66,11 @@ public class A_start
     {
         await using var a = await TestServer.PrimaryAsync();
         await a.StopAsync();
-        await File.AppendAllTextAsync(Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"),
-            "nonsense = here = there\n", TestServer.Stop);
+        await File.AppendAllTextAsync(
+            Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"),
+            "nonsense = here = there\n",
+            TestServer.Stop
+        );
         var began = Stopwatch.GetTimestamp();
 
         var result = await a.Server.StartAsync(new(true, null), TestServer.In(30), TestServer.Soon, TestServer.Stop);
@@ -64,29 +85,33 @@ public class A_start
     {
         await using var a = await TestServer.PrimaryAsync();
         await a.StopAsync();
-        a.Server.Configure(a.Options, new JsonObject
-        {
-            ["postgresql"] = new JsonObject
+        a.Server.Configure(
+            a.Options,
+            new JsonObject
             {
-                ["parameters"] =
-                    new JsonObject
+                ["postgresql"] = new JsonObject
+                {
+                    ["parameters"] = new JsonObject
                     {
                         ["work_mem"] = "1kB",
                         ["no_such_thing"] = 1,
                         ["wal_compression"] = "perhaps",
-                        ["my.extension"] = "x"
+                        ["my.extension"] = "x",
                     },
-            },
-        });
+                },
+            }
+        );
         await a.StartAsync(asPrimary: true);
 
         Assert.Equal("64kB", await a.AskAsync("SHOW work_mem"));
         Assert.Equal("x", await a.AskAsync("SHOW my.extension"));
         Assert.Contains(a.Log.Lines, line =>
             line.Contains(
-                "Removing unexpected parameter=no_such_thing value=1 from the config", StringComparison.Ordinal));
-        Assert.Contains(a.Log.Lines, line =>
-            line.Contains(" parameter=wal_compression", StringComparison.Ordinal));
+                "Removing unexpected parameter=no_such_thing value=1 from the config",
+                StringComparison.Ordinal
+            )
+        );
+        Assert.Contains(a.Log.Lines, line => line.Contains(" parameter=wal_compression", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -105,7 +130,8 @@ public class A_start
         Assert.False(late.Done);
         Assert.False(File.Exists(Path.Combine(a.Options.DataDirectory, "promote")));
         TestServer.Succeeds(await a.Server.PromoteAsync(default, TestServer.In(5), TestServer.Stop));
-        Assert.True(await a.Server.WaitForControlStateAsync(
-            [ControlState.InProduction], TestServer.In(20), TestServer.Stop));
+        Assert.True(
+            await a.Server.WaitForControlStateAsync([ControlState.InProduction], TestServer.In(20), TestServer.Stop)
+        );
     }
 }

@@ -24,7 +24,10 @@ public class A_timeline_number_that_was_used
         await a.StartAsync(asPrimary: false, follow: null);
         await PromoteAsync(a, next: new(3));
         Assert.Equal("00000003", await a.AskAsync("SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"));
-        Assert.Equal(new Timeline(1), Assert.Single((await a.Server.ReadHistoryAsync(new(3), TestServer.Stop))!.Lines).ParentTimeline);
+        Assert.Equal(
+            new Timeline(1),
+            Assert.Single((await a.Server.ReadHistoryAsync(new(3), TestServer.Stop))!.Lines).ParentTimeline
+        );
         await a.AskAsync("INSERT INTO t VALUES ('of the cluster')");
 
         var rewound = await b.Server.RewindAsync(a.Upstream, TestServer.Stop);
@@ -91,7 +94,10 @@ public class A_timeline_number_that_was_used
 
         await b.StopAsync();
         var facts = await b.Server.CompareAsync(c.Upstream, TestServer.Stop);
-        Assert.Equal((2u, 2u, "", false), (facts.Local.Timeline.Value, facts.LeaderTimeline.Value, facts.Unknown, facts.IsSameTimeline));
+        Assert.Equal(
+            (2u, 2u, "", false),
+            (facts.Local.Timeline.Value, facts.LeaderTimeline.Value, facts.Unknown, facts.IsSameTimeline)
+        );
     }
 
     [Fact]
@@ -135,19 +141,32 @@ public class A_timeline_number_that_was_used
 
         var facts = await b.Server.CompareAsync(c.Upstream, TestServer.Stop);
 
-        Assert.Equal((2u, 3u, "", true), (facts.Local.Timeline.Value, facts.LeaderTimeline.Value, facts.Unknown, facts.IsSameTimeline));
+        Assert.Equal(
+            (2u, 3u, "", true),
+            (facts.Local.Timeline.Value, facts.LeaderTimeline.Value, facts.Unknown, facts.IsSameTimeline)
+        );
         Assert.True(facts.Local.Lsn > facts.LeaderHistory[^1].SwitchPoint);
     }
 
-    private static Task CaughtUpAsync(TestServer replica, TestServer primary) => Eventually.HoldsAsync(
-        $"{replica.Options.Name} has all of {primary.Options.Name}", TestServer.Soon, async () =>
-            (await replica.ProbeAsync()).Replayed >= (await primary.ProbeAsync()).Flushed, TestServer.Stop);
+    private static Task CaughtUpAsync(TestServer replica, TestServer primary) =>
+        Eventually.HoldsAsync(
+            $"{replica.Options.Name} has all of {primary.Options.Name}",
+            TestServer.Soon,
+            async () => (await replica.ProbeAsync()).Replayed >= (await primary.ProbeAsync()).Flushed,
+            TestServer.Stop
+        );
 
-    private static Task<string?> WriteAsync(TestServer server) => server.AskAsync("INSERT INTO t SELECT md5(i::text) FROM generate_series(1, 1000) i");
+    private static Task<string?> WriteAsync(TestServer server) =>
+        server.AskAsync("INSERT INTO t SELECT md5(i::text) FROM generate_series(1, 1000) i");
 
     /// <summary>As a checkpoint would, sooner or later.</summary>
-    private static void RemoveFirstFile(TestServer server) => File.Delete(
-        Directory.GetFiles(Path.Combine(server.Options.DataDirectory, "pg_wal"), "00000002????????????????").Order(StringComparer.Ordinal).First());
+    private static void RemoveFirstFile(TestServer server) =>
+        File.Delete(
+            Directory
+                .GetFiles(Path.Combine(server.Options.DataDirectory, "pg_wal"), "00000002????????????????")
+                .Order(StringComparer.Ordinal)
+                .First()
+        );
 
     private static string[] HistoryFiles(TestServer server) =>
         Directory.GetFiles(Path.Combine(server.Options.DataDirectory, "pg_wal"), "*.history");

@@ -21,7 +21,8 @@ public class A_value_that_PostgreSQL_refuses
                 parameters["lc_messages"] = "nowhere";
                 parameters["log_min_messages"] = "panic"; // what it says to the agent does not hang on what it is to log
             },
-            dynamicConfig: A_configuration_change.Parameters(("max_connections", "130"), ("no_such_thing", "1")));
+            dynamicConfig: A_configuration_change.Parameters(("max_connections", "130"), ("no_such_thing", "1"))
+        );
         TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop));
 
         await a.StartAsync(asPrimary: true);
@@ -29,29 +30,41 @@ public class A_value_that_PostgreSQL_refuses
         Assert.Equal("4MB", await a.AskAsync("SHOW work_mem"));
         Assert.Equal("70MB", await a.AskAsync("SHOW maintenance_work_mem"));
         Assert.Equal("130", await a.AskAsync("SHOW max_connections"));
-        Assert.All(
-            new[] { "work_mem", "timezone", "lc_messages", "no_such_thing" },
-            name => Assert.Contains(a.Log.Lines, line => line.StartsWith("Warning 4003 Removing", StringComparison.Ordinal) && line.Contains(name)));
+        Assert.All(new[] { "work_mem", "timezone", "lc_messages", "no_such_thing" }, name =>
+            Assert.Contains(a.Log.Lines, line =>
+                line.StartsWith("Warning 4003 Removing", StringComparison.Ordinal) && line.Contains(name)
+            )
+        );
     }
 
     [Fact]
     public async Task Does_not_keep_a_reload_from_taking_over_the_others()
     {
         await using var a = await TestServer.PrimaryAsync();
-        a.Server.Configure(a.Options, A_configuration_change.Parameters(("timezone", "Mars"), ("work_mem", "9MB"), ("nonsense", "1")));
+        a.Server.Configure(
+            a.Options,
+            A_configuration_change.Parameters(("timezone", "Mars"), ("work_mem", "9MB"), ("nonsense", "1"))
+        );
 
         var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
 
         Assert.True(applied.Reloaded, applied.Detail);
         Assert.Equal("9MB", await a.AskAsync("SHOW work_mem"));
         Assert.Equal("0", await a.AskAsync("SELECT count(*) FROM pg_file_settings WHERE error IS NOT NULL"));
-        Assert.Contains(a.Log.Lines, line => line.Contains("Changed work_mem from '4MB' to '9MB'", StringComparison.Ordinal));
-        Assert.Single(a.Log.Lines, line => line.Contains("Removing invalid parameter `timezone`", StringComparison.Ordinal));
+        Assert.Contains(a.Log.Lines, line =>
+            line.Contains("Changed work_mem from '4MB' to '9MB'", StringComparison.Ordinal)
+        );
+        Assert.Single(a.Log.Lines, line =>
+            line.Contains("Removing invalid parameter `timezone`", StringComparison.Ordinal)
+        );
 
         // It is tried again, and said again, when the operator asks for it.
         a.Server.Configure(a.Options, A_configuration_change.Parameters(("timezone", "Mars")));
         Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: true), TestServer.Stop)).Done);
-        Assert.Equal(2, a.Log.Lines.Count(line => line.Contains("Removing invalid parameter `timezone`", StringComparison.Ordinal)));
+        Assert.Equal(
+            2,
+            a.Log.Lines.Count(line => line.Contains("Removing invalid parameter `timezone`", StringComparison.Ordinal))
+        );
     }
 
     /// <summary>What somebody wrote there is not the agent's to leave out, and costs none of its own values.</summary>
@@ -60,12 +73,15 @@ public class A_value_that_PostgreSQL_refuses
     {
         await using var a = await TestServer.PrimaryAsync(
             change: configuration => configuration["postgresql"]!["parameters"]!["work_mem"] = "5MB",
-            dynamicConfig: A_configuration_change.Parameters(("max_connections", "130")));
+            dynamicConfig: A_configuration_change.Parameters(("max_connections", "130"))
+        );
         var path = Path.Combine(a.Options.DataDirectory, "postgresql.auto.conf");
         await File.AppendAllTextAsync(path, "work_mem = '1 parsec'\nmax_connections = 'many'\n", TestServer.Stop);
 
         Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: true), TestServer.Stop)).Done);
-        Assert.Contains(a.Log.Lines, line => line.Contains($"{path} line 3: PostgreSQL does not take work_mem", StringComparison.Ordinal));
+        Assert.Contains(a.Log.Lines, line =>
+            line.Contains($"{path} line 3: PostgreSQL does not take work_mem", StringComparison.Ordinal)
+        );
 
         await a.StopAsync();
         var failed = await a.Server.StartAsync(new(true, null), TestServer.In(30), TestServer.Soon, TestServer.Stop);
@@ -89,7 +105,9 @@ public class A_value_that_PostgreSQL_refuses
 
         var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
         Assert.True(applied.Reloaded, applied.Detail);
-        Assert.Contains(a.Log.Lines, line => line.Contains("pg_hba.conf line 4: invalid connection type \"hosst\"", StringComparison.Ordinal));
+        Assert.Contains(a.Log.Lines, line =>
+            line.Contains("pg_hba.conf line 4: invalid connection type \"hosst\"", StringComparison.Ordinal)
+        );
         await a.StopAsync();
         await a.StartAsync(asPrimary: true);
         Assert.Equal("0", await a.AskAsync("SELECT count(*) FROM pg_hba_file_rules WHERE error IS NOT NULL"));
@@ -99,7 +117,10 @@ public class A_value_that_PostgreSQL_refuses
         rules[0] = "hostssl all all 192.0.2.1/32 reject";
         a.Server.Configure(PostgresOptions.Read(changed, "demo", "a"), []);
         Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop)).Reloaded);
-        Assert.Equal("1", await a.AskAsync("SELECT count(*) FROM pg_hba_file_rules WHERE address = '192.0.2.1' AND error IS NOT NULL"));
+        Assert.Equal(
+            "1",
+            await a.AskAsync("SELECT count(*) FROM pg_hba_file_rules WHERE address = '192.0.2.1' AND error IS NOT NULL")
+        );
         Assert.DoesNotContain(a.Log.Lines, line => line.Contains("cannot match", StringComparison.Ordinal));
 
         changed["postgresql"]!["pg_hba"] = new JsonArray("# to be written");
@@ -120,7 +141,8 @@ public class A_value_that_PostgreSQL_refuses
         await File.WriteAllTextAsync(
             postgres,
             $"#!/bin/sh\necho one >>{ShellText.Quote(looks)}\necho 'FATAL:  it is broken' >&2\nexit 1\n",
-            TestServer.Stop);
+            TestServer.Stop
+        );
         File.SetUnixFileMode(postgres, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var changed = (JsonObject)a.Configuration.DeepClone();
         changed["postgresql"]!["bin_dir"] = a.Folder;
@@ -129,7 +151,10 @@ public class A_value_that_PostgreSQL_refuses
         var trial = new ParameterTrial(new(TestServer.Clock), () => configuration, warnings.Add);
 
         var refused = await trial.RefusedAsync(
-            new(postgres, default, new(150000), "15"), new Dictionary<string, string> { ["work_mem"] = "4MB" }, TestServer.Stop);
+            new(postgres, default, new(150000), "15"),
+            new Dictionary<string, string> { ["work_mem"] = "4MB" },
+            TestServer.Stop
+        );
 
         Assert.Empty(refused);
         Assert.Equal(["one"], await File.ReadAllLinesAsync(looks, TestServer.Stop));
@@ -142,7 +167,11 @@ public class A_value_that_PostgreSQL_refuses
     {
         await using var a = await TestServer.PrimaryAsync();
         var installed = Directory.CreateDirectory(Path.Combine(a.Folder, "bin")).FullName;
-        foreach (var program in Directory.GetFiles(PostgresInstallation.BinDirectory).Where(path => Path.GetFileName(path) != "postgres"))
+        foreach (
+            var program in Directory
+                .GetFiles(PostgresInstallation.BinDirectory)
+                .Where(path => Path.GetFileName(path) != "postgres")
+        )
         {
             File.CreateSymbolicLink(Path.Combine(installed, Path.GetFileName(program)), program);
         }
@@ -155,7 +184,8 @@ public class A_value_that_PostgreSQL_refuses
             [ "$1" = --version ] && echo 'postgres (PostgreSQL) 15.99' && exit
             exec {ShellText.Quote(PostgresInstallation.BinDirectory)}/postgres "$@"
             """,
-            TestServer.Stop);
+            TestServer.Stop
+        );
         File.SetUnixFileMode(postgres, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var upgraded = (JsonObject)a.Configuration.DeepClone();
         upgraded["postgresql"]!["bin_dir"] = installed;
@@ -163,13 +193,17 @@ public class A_value_that_PostgreSQL_refuses
         File.Delete(kept);
         await a.RestartAgentAsync();
 
-        a.Server.Configure(PostgresOptions.Read(upgraded, "demo", "a"), A_configuration_change.Parameters(("work_mem", "1kB")));
+        a.Server.Configure(
+            PostgresOptions.Read(upgraded, "demo", "a"),
+            A_configuration_change.Parameters(("work_mem", "1kB"))
+        );
         var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
 
         Assert.True(applied.Done, applied.Detail);
         Assert.Equal("64kB", await a.AskAsync("SHOW work_mem"));
         Assert.Equal(
             await a.AskAsync("SHOW server_version"),
-            (string?)JsonNode.Parse(await File.ReadAllTextAsync(kept, TestServer.Stop))!["key"]);
+            (string?)JsonNode.Parse(await File.ReadAllTextAsync(kept, TestServer.Stop))!["key"]
+        );
     }
 }

@@ -25,9 +25,11 @@ public class A_version
         Assert.True(new PostgresVersion(150000).Has(PostgresCapability.RewindConfigFile));
         Assert.False(new PostgresVersion(160001).Has(PostgresCapability.PromoteTriggerFile));
         Assert.All(Enum.GetValues<PostgresCapability>(), capability =>
-            Assert.False(PostgresVersion.Unknown.Has(capability)));
+            Assert.False(PostgresVersion.Unknown.Has(capability))
+        );
         Assert.All(Enum.GetValues<PostgresCapability>(), capability =>
-            Assert.Contains(CapabilityTable.Rows, row => row.Capability == capability));
+            Assert.Contains(CapabilityTable.Rows, row => row.Capability == capability)
+        );
         Assert.False(new PostgresVersion(120022).IsSupported);
         Assert.False(PostgresVersion.TryParse("nothing", out _));
     }

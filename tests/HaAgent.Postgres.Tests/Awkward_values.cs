@@ -18,8 +18,12 @@ public class Awkward_values
             Assert.Equal(Nasty, await a.AskAsync("SELECT current_setting('my.text')"));
             Assert.Equal("line one\nline two\ttab", await a.AskAsync("SELECT current_setting('my.lines')"));
             await using var b = await a.ReplicaAsync("b%ü", Change);
-            await Eventually.HoldsAsync("the replica streams", TestServer.Soon, async () =>
-                (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "the replica streams",
+                TestServer.Soon,
+                async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+                TestServer.Stop
+            );
             await a.StopAsync();
             await a.StartAsync(asPrimary: true);
         }
@@ -52,8 +56,10 @@ public class Awkward_values
     public void That_no_password_file_can_hold_are_refused_by_name_and_passwords_are_not_shown(string key, string value)
     {
         var configuration = Minimal();
-        configuration["postgresql"]!["authentication"] =
-            new JsonObject { ["replication"] = new JsonObject { [key] = value } };
+        configuration["postgresql"]!["authentication"] = new JsonObject
+        {
+            ["replication"] = new JsonObject { [key] = value },
+        };
 
         var refusal = Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a"));
 
@@ -67,12 +73,15 @@ public class Awkward_values
         var configuration = Minimal();
         configuration["postgresql"]!["data_dir"] = "/data/a\nb";
 
-        Assert.Equal("postgresql.data_dir",
-            Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a")).Setting);
+        Assert.Equal(
+            "postgresql.data_dir",
+            Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a")).Setting
+        );
     }
 
-    internal static JsonObject Minimal() => new()
-    {
-        ["postgresql"] = new JsonObject { ["listen"] = "127.0.0.1:5432", ["data_dir"] = "/data/a" },
-    };
+    internal static JsonObject Minimal() =>
+        new()
+        {
+            ["postgresql"] = new JsonObject { ["listen"] = "127.0.0.1:5432", ["data_dir"] = "/data/a" },
+        };
 }

@@ -22,7 +22,13 @@ public class DivergedWalPlanningTests
     [InlineData(2, "1 0/50", 2, "1 0/50", "tl2_unknown", "1:0/0 2:0/50")]
     [InlineData(1, "", 0, "", "tl1_unknown", "1:0/0")] // the leader did not answer
     public void FindsForkPoint(
-        uint local, string localHistory, uint leader, string leaderHistory, string key, string starts)
+        uint local,
+        string localHistory,
+        uint leader,
+        string leaderHistory,
+        string key,
+        string starts
+    )
     {
         var facts = new DivergenceFacts { LeaderTimeline = new(leader), LeaderHistory = History(leaderHistory) };
 

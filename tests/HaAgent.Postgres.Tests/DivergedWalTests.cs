@@ -16,8 +16,9 @@ public partial class DivergedWalTests
     public async Task KeepsEveryLostCommit_WhenCrashRecoveryPrecedesRewind()
     {
         // Nothing but the agent keeps the checkpoints of the recovery from recycling the segments.
-        await using var a = await TestServer.PrimaryAsync(dynamicConfig: A_configuration_change.Parameters(
-            ("wal_keep_size", "16MB")));
+        await using var a = await TestServer.PrimaryAsync(
+            dynamicConfig: A_configuration_change.Parameters(("wal_keep_size", "16MB"))
+        );
         await using var b = await a.ReplicaAsync("b");
         var lost = await DivergeAsync(a, b, segments: 4);
         await a.AskAsync("SELECT pg_drop_replication_slot('b')");
@@ -189,8 +190,9 @@ public partial class DivergedWalTests
         return save.FullName;
     }
 
-    private static Action<JsonObject> Setting(string key, JsonNode value) => configuration =>
-        configuration["haagent"] = new JsonObject { ["diverged_wal"] = new JsonObject { [key] = value } };
+    private static Action<JsonObject> Setting(string key, JsonNode value) =>
+        configuration =>
+            configuration["haagent"] = new JsonObject { ["diverged_wal"] = new JsonObject { [key] = value } };
 
     private static void AssertLogged(TestServer server, string text) =>
         Assert.Contains(text, server.Log.ToString(), StringComparison.Ordinal);

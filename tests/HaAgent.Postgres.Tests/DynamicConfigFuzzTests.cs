@@ -8,8 +8,7 @@ public class DynamicConfigFuzzTests
 {
     private static readonly PostgresOptions Local = PostgresOptions.Read(Awkward_values.Minimal(), "demo", "a");
 
-    private static readonly ParameterCatalog Catalog = ParameterCatalog.FromServer(
-    [
+    private static readonly ParameterCatalog Catalog = ParameterCatalog.FromServer([
         new("work_mem", "integer", "kB", "64", "2147483647", [], "user"),
         new("vacuum_cost_delay", "real", "ms", "0", "100", [], "user"),
         new("wal_compression", "enum", null, null, null, ["pglz", "on", "off"], "superuser"),
@@ -17,8 +16,13 @@ public class DynamicConfigFuzzTests
         new("block_size", "integer", null, "8192", "8192", [], "internal"),
         new("ext.max", "integer", null, "1", "9", [], "user"),
         new("ext.log_level", "enum", null, null, null, ["debug2", "log"], "user"),
-        .. EffectivePostgresql.ControlledParameters
-            .Concat(["archive_command", "unix_socket_directories", "data_directory", "hot_standby_feedback"])
+        .. EffectivePostgresql
+            .ControlledParameters.Concat([
+                "archive_command",
+                "unix_socket_directories",
+                "data_directory",
+                "hot_standby_feedback",
+            ])
             .Select(name => new ParameterRow(name, "string", null, null, null, [], "postmaster")),
     ]);
 
@@ -39,22 +43,26 @@ public class DynamicConfigFuzzTests
 
     [Fact]
     public void WritesEveryAcceptedParameterUnchanged() => Fuzz.Check(DynamicConfigGen.Document, json =>
-    {
-        var lastGood = DynamicDocument.Parse(DynamicConfigGen.Good);
-        var document = CheckedConfig.Of(DynamicDocument.Parse(json)!, lastGood, Catalog).Document;
-
-        var configuration = PostgresEffectiveConfiguration.Build(Local, document);
-
-        Assert.All(configuration.Warnings, w => Assert.DoesNotMatch("failed validation|is neither an option", w));
-        Assert.DoesNotContain('\0', configuration.Tool("postgres") + configuration.ConnUrl + configuration.CustomConf);
-        AssertFileCanBeRead(configuration, isPrimary: true);
-        AssertFileCanBeRead(configuration, isPrimary: false);
-        if (StandbyCluster.Read(document) is { Address.Length: > 0 } standby)
         {
-            Assert.All(standby.Address.Split(','), host => Assert.True(
-                UpstreamAddress.TryParse("postgres://" + host, out _), host));
-        }
-    });
+            var lastGood = DynamicDocument.Parse(DynamicConfigGen.Good);
+            var document = CheckedConfig.Of(DynamicDocument.Parse(json)!, lastGood, Catalog).Document;
+
+            var configuration = PostgresEffectiveConfiguration.Build(Local, document);
+
+            Assert.All(configuration.Warnings, w => Assert.DoesNotMatch("failed validation|is neither an option", w));
+            Assert.DoesNotContain(
+                '\0',
+                configuration.Tool("postgres") + configuration.ConnUrl + configuration.CustomConf
+            );
+            AssertFileCanBeRead(configuration, isPrimary: true);
+            AssertFileCanBeRead(configuration, isPrimary: false);
+            if (StandbyCluster.Read(document) is { Address.Length: > 0 } standby)
+            {
+                Assert.All(standby.Address.Split(','), host =>
+                    Assert.True(UpstreamAddress.TryParse("postgres://" + host, out _), host)
+                );
+            }
+        });
 
     private static void AssertFileCanBeRead(PostgresEffectiveConfiguration configuration, bool isPrimary)
     {
@@ -63,13 +71,15 @@ public class DynamicConfigFuzzTests
             configuration.RecoveryConf,
             ImmutableHashSet<string>.Empty,
             ImmutableDictionary<string, long>.Empty,
-            _ => { });
+            _ => { }
+        );
 
         var text = PostgresConfFile.Render(include: null, parameters.Values, parameters.Recovery);
 
         Assert.DoesNotContain('\0', text + string.Concat(configuration.HbaLines(isPrimary) ?? []));
         Assert.Equal(
             parameters.Values.Values.Concat(parameters.Recovery.Values),
-            ConfReader.Parse("postgresql.conf", text).Select(setting => setting.Value));
+            ConfReader.Parse("postgresql.conf", text).Select(setting => setting.Value)
+        );
     }
 }

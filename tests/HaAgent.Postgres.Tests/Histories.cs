@@ -13,7 +13,12 @@ internal static class Histories
         await A_diverged_server.PromoteAsync(next);
 
         // As the new leader's agent does for every member. PostgreSQL 13 cannot start after a rewind without what it then streams.
-        TestServer.Succeeds(await next.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical(new NodeName(old.Options.Name).SlotName())], TestServer.Stop));
+        TestServer.Succeeds(
+            await next.Server.ChangeSlotsAsync(
+                [new SlotChange.CreatePhysical(new NodeName(old.Options.Name).SlotName())],
+                TestServer.Stop
+            )
+        );
         await old.AskAsync("INSERT INTO t VALUES ('lost')");
     }
 }

@@ -45,7 +45,12 @@ public class Limits_of_a_primary
         await a.StartAsync(asPrimary: true);
         if (PostgresInstallation.Major >= 14) // before, it ends at once
         {
-            await Eventually.HoldsAsync("b waits for more connections", TestServer.Soon, async () => (await b.ProbeAsync()).ReplayPaused, TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "b waits for more connections",
+                TestServer.Soon,
+                async () => (await b.ProbeAsync()).ReplayPaused,
+                TestServer.Stop
+            );
             await b.Server.ResumeReplayAsync(TestServer.Stop); // it may be gone before it can answer
         }
 
@@ -58,7 +63,10 @@ public class Limits_of_a_primary
 
     private static async Task<IEnumerable<PendingParameter>> PendingAsync(TestServer server, Upstream? follow)
     {
-        var applied = await server.Server.ApplyAsync(new(IsPrimary: follow is null, follow, Force: false), TestServer.Stop);
+        var applied = await server.Server.ApplyAsync(
+            new(IsPrimary: follow is null, follow, Force: false),
+            TestServer.Stop
+        );
         Assert.True(applied.Done, applied.Detail);
         return applied.PendingRestart;
     }
@@ -67,8 +75,13 @@ public class Limits_of_a_primary
     {
         var there = (await primary.ProbeAsync()).Flushed;
         await Eventually.HoldsAsync(
-            "the standby has replayed it", TestServer.Soon, async () => (await standby.ProbeAsync()).Replayed.Value >= there.Value, TestServer.Stop);
+            "the standby has replayed it",
+            TestServer.Soon,
+            async () => (await standby.ProbeAsync()).Replayed.Value >= there.Value,
+            TestServer.Stop
+        );
     }
 
-    private static JsonObject MaxConnections(int number) => A_configuration_change.Parameters(("max_connections", $"{number}"));
+    private static JsonObject MaxConnections(int number) =>
+        A_configuration_change.Parameters(("max_connections", $"{number}"));
 }

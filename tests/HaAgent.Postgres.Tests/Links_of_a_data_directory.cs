@@ -13,7 +13,8 @@ public class Links_of_a_data_directory
     public async Task Are_made_by_initdb_and_point_to_what_was_moved_aside_when_the_cluster_is_made_anew()
     {
         await using var a = await TestServer.OpenAsync(change: configuration =>
-            configuration["bootstrap"]!["initdb"]!.AsArray().Add(new JsonObject { ["waldir"] = WalOf(configuration) }));
+            configuration["bootstrap"]!["initdb"]!.AsArray().Add(new JsonObject { ["waldir"] = WalOf(configuration) })
+        );
         var (wal, aside) = (WalOf(a.Configuration), a.Options.DataDirectory + ".failed");
         TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop));
         Assert.Equal(wal, new DirectoryInfo(Path.Combine(a.Options.DataDirectory, "pg_wal")).LinkTarget);
@@ -32,7 +33,10 @@ public class Links_of_a_data_directory
         Assert.Equal(wal + ".failed", RealPath(Path.Combine(aside, "pg_wal")));
         Assert.True(File.Exists(moved));
         Assert.True(Directory.Exists(Path.Combine(wal + ".failed", "archive_status")));
-        Assert.Equal(tablespace + ".failed", RealPath(Assert.Single(Directory.EnumerateDirectories(Path.Combine(aside, "pg_tblspc")))));
+        Assert.Equal(
+            tablespace + ".failed",
+            RealPath(Assert.Single(Directory.EnumerateDirectories(Path.Combine(aside, "pg_tblspc"))))
+        );
         Assert.NotEmpty(Directory.EnumerateFileSystemEntries(tablespace + ".failed"));
     }
 
@@ -42,8 +46,12 @@ public class Links_of_a_data_directory
         await using var a = await TestServer.PrimaryAsync();
         var tablespace = await NewTablespaceAsync(a, "one");
         var mine = Path.Combine(a.Folder, "one of b");
-        await using var b = await a.ReplicaAsync("b", configuration => configuration["postgresql"]!["basebackup"] =
-            new JsonArray(new JsonObject { ["waldir"] = WalOf(configuration) }, new JsonObject { ["tablespace-mapping"] = $"{tablespace}={mine}" }));
+        await using var b = await a.ReplicaAsync("b", configuration =>
+            configuration["postgresql"]!["basebackup"] = new JsonArray(
+                new JsonObject { ["waldir"] = WalOf(configuration) },
+                new JsonObject { ["tablespace-mapping"] = $"{tablespace}={mine}" }
+            )
+        );
         Assert.Equal(WalOf(b.Configuration), RealPath(Path.Combine(b.Options.DataDirectory, "pg_wal")));
         await b.StopAsync();
 
@@ -79,8 +87,11 @@ public class Links_of_a_data_directory
     public async Task Are_all_left_as_they_are_when_one_of_the_folders_cannot_be_moved_aside()
     {
         const UnixFileMode ReadAndEnter = UnixFileMode.UserRead | UnixFileMode.UserExecute;
-        await using var a = await TestServer.OpenAsync(change: configuration => configuration["bootstrap"]!["initdb"]!.AsArray()
-            .Add(new JsonObject { ["waldir"] = Path.Combine(WalOf(configuration), "volume") }));
+        await using var a = await TestServer.OpenAsync(change: configuration =>
+            configuration["bootstrap"]!["initdb"]!
+                .AsArray()
+                .Add(new JsonObject { ["waldir"] = Path.Combine(WalOf(configuration), "volume") })
+        );
         var above = WalOf(a.Configuration);
         TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop));
         await a.StartAsync(asPrimary: true);
@@ -139,7 +150,10 @@ public class Links_of_a_data_directory
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
         Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}\n{a.Log}");
         Assert.Equal(wal, RealPath(Path.Combine(a.Options.DataDirectory, "pg_wal")));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(tablespace));
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+            File.GetUnixFileMode(tablespace)
+        );
     }
 
     /// <summary>Whoever copies a data directory on one host copies its links too.</summary>
@@ -150,12 +164,24 @@ public class Links_of_a_data_directory
         var tablespace = await NewTablespaceAsync(a, "one");
         await using var b = await TestServer.OpenAsync("b", folder: a.Folder);
         var copied = await new ProcessRunner(TestServer.Clock).RunAsync(
-            new Command("/bin/cp", ["-a", a.Options.DataDirectory, b.Options.DataDirectory]), TestServer.Soon, TestServer.Stop);
+            new Command("/bin/cp", ["-a", a.Options.DataDirectory, b.Options.DataDirectory]),
+            TestServer.Soon,
+            TestServer.Stop
+        );
         Assert.True(copied.Succeeded, copied.Complaint);
 
-        var start = await b.Server.StartAsync(new(AsPrimary: false, a.Upstream), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+        var start = await b.Server.StartAsync(
+            new(AsPrimary: false, a.Upstream),
+            TestServer.In(30),
+            TestServer.Soon,
+            TestServer.Stop
+        );
         Assert.Equal(StartOutcome.Failed, start.Outcome);
-        Assert.Contains($"points to {tablespace}, which the server in {a.Options.DataDirectory} uses too", start.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            $"points to {tablespace}, which the server in {a.Options.DataDirectory} uses too",
+            start.Detail,
+            StringComparison.Ordinal
+        );
 
         // A server of another version has its own folder in the same place.
         var version = Path.Combine(b.Options.DataDirectory, "PG_VERSION");
@@ -173,7 +199,8 @@ public class Links_of_a_data_directory
 
     private static string WalOf(JsonObject configuration) => (string)configuration["postgresql"]!["data_dir"]! + ".wal";
 
-    private static string? RealPath(string link) => new DirectoryInfo(link).ResolveLinkTarget(returnFinalTarget: true)?.FullName;
+    private static string? RealPath(string link) =>
+        new DirectoryInfo(link).ResolveLinkTarget(returnFinalTarget: true)?.FullName;
 
     internal static async Task<string> NewTablespaceAsync(TestServer server, string name, string? below = null)
     {

@@ -18,7 +18,9 @@ public class Names_of_synchronous_standbys
     [Fact]
     public async Task Are_in_force_at_once_and_kept_in_place_of_the_operators_own_until_the_mode_is_off()
     {
-        await using var a = await TestServer.PrimaryAsync(dynamicConfig: Mode("on", ("synchronous_standby_names", "theirs")));
+        await using var a = await TestServer.PrimaryAsync(
+            dynamicConfig: Mode("on", ("synchronous_standby_names", "theirs"))
+        );
         Assert.Equal("", await a.AskAsync(Show));
         await SetAsync(a, "ANY 1 (\"node-1\",b)");
         Assert.Equal("ANY 1 (\"node-1\",b)", await a.AskAsync(Show));
@@ -56,8 +58,12 @@ public class Names_of_synchronous_standbys
         await WaitsAsync(a);
         var position = await a.AskAsync("SELECT pg_current_wal_flush_lsn()");
         await Eventually.HoldsAsync(
-            "b has said that it has the commit", TestServer.Soon, async () =>
-                await a.AskAsync($"SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '{position}'") == "1", TestServer.Stop);
+            "b has said that it has the commit",
+            TestServer.Soon,
+            async () =>
+                await a.AskAsync($"SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '{position}'") == "1",
+            TestServer.Stop
+        );
 
         await SetAsync(a, "b");
         await commit.WaitAsync(TimeSpan.FromSeconds(3), TestServer.Stop); // it would say so again after 10 s
@@ -68,7 +74,12 @@ public class Names_of_synchronous_standbys
     {
         await using var a = await TestServer.PrimaryAsync(dynamicConfig: Mode("on"));
         await a.StopAsync();
-        await a.Server.StartAsync(new(AsPrimary: true, null, CommitNames: "x"), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+        await a.Server.StartAsync(
+            new(AsPrimary: true, null, CommitNames: "x"),
+            TestServer.In(30),
+            TestServer.Soon,
+            TestServer.Stop
+        );
         var first = a.AskAsync("CREATE TABLE t ()");
         await WaitsAsync(a);
         await SetAsync(a, "");
@@ -78,8 +89,12 @@ public class Names_of_synchronous_standbys
         await using var b = await a.ReplicaAsync("b", dynamicConfig: Mode("on"));
         Assert.Equal(SyncNames.Placeholder, await b.AskAsync(Show)); // although its files were copied from the primary
         await b.AskAsync("ALTER SYSTEM SET synchronous_standby_names = ''");
-        var promoted = await new JobSteps(b.Server, beforeStop: null!, TestServer.Clock) // nothing is stopped
-            .PromoteAsync(new(default, TestServer.In(30), "ANY 1 (a,c)"), _ => { }, TestServer.Stop);
+        var promoted = await new JobSteps(
+            b.Server,
+            beforeStop: null!,
+            TestServer.Clock
+        ) // nothing is stopped
+        .PromoteAsync(new(default, TestServer.In(30), "ANY 1 (a,c)"), _ => { }, TestServer.Stop);
         Assert.IsType<JobResult.Done>(promoted);
         var next = b.AskAsync("CREATE TABLE u ()");
         await WaitsAsync(b);
@@ -122,8 +137,22 @@ public class Names_of_synchronous_standbys
     {
         string[] texts =
         [
-            "a b", "node-1", "any", "first, a", "0 (a)", "ANY1 (a)", "ANY (a)", "2 ()", "a,", "2 (a",
-            "1, 2", "2(a,b)", "any 1 ( \"any\" , anyone$ )", "Zürich, *", "first$", "\"a \"\"b\"\"\"",
+            "a b",
+            "node-1",
+            "any",
+            "first, a",
+            "0 (a)",
+            "ANY1 (a)",
+            "ANY (a)",
+            "2 ()",
+            "a,",
+            "2 (a",
+            "1, 2",
+            "2(a,b)",
+            "any 1 ( \"any\" , anyone$ )",
+            "Zürich, *",
+            "first$",
+            "\"a \"\"b\"\"\"",
         ];
         await using var a = await TestServer.PrimaryAsync();
         var taken = new List<string>();
@@ -134,7 +163,8 @@ public class Names_of_synchronous_standbys
                 await a.AskAsync($"ALTER SYSTEM SET synchronous_standby_names = '{text}'");
                 taken.Add(text);
             }
-            catch (PostgresException e) when (e.SqlState is PostgresErrorCodes.SyntaxError or PostgresErrorCodes.InvalidParameterValue)
+            catch (PostgresException e)
+                when (e.SqlState is PostgresErrorCodes.SyntaxError or PostgresErrorCodes.InvalidParameterValue)
             {
                 // So says PostgreSQL's own parser of these names.
             }
@@ -155,18 +185,37 @@ public class Names_of_synchronous_standbys
             foreach (var name in names.Append("stranger"))
             {
                 var folder = Directory.CreateDirectory(Path.Combine(a.Folder, $"wal{standbys.Count}")).FullName;
-                var connection = $"host=127.0.0.1 port={a.Options.Port} user=replicator application_name='{name.Replace("'", "\\'", StringComparison.Ordinal)}'";
-                standbys.Add(ChildProcess.Start(new(
-                    Path.Combine(PostgresInstallation.BinDirectory, "pg_receivewal"), ["--synchronous", "-D", folder, "-d", connection])
-                {
-                    LogFile = folder + ".log",
-                    Environment = new Dictionary<string, string?> { ["PGPASSWORD"] = a.Options.Replication.Password },
-                }));
+                var connection =
+                    $"host=127.0.0.1 port={a.Options.Port} user=replicator application_name='{name.Replace("'", "\\'", StringComparison.Ordinal)}'";
+                standbys.Add(
+                    ChildProcess.Start(
+                        new(
+                            Path.Combine(PostgresInstallation.BinDirectory, "pg_receivewal"),
+                            ["--synchronous", "-D", folder, "-d", connection]
+                        )
+                        {
+                            LogFile = folder + ".log",
+                            Environment = new Dictionary<string, string?>
+                            {
+                                ["PGPASSWORD"] = a.Options.Replication.Password,
+                            },
+                        }
+                    )
+                );
             }
 
-            await Eventually.HoldsAsync("all but the stranger count", TestServer.Soon, async () =>
-                (await a.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql is SqlReading.Answered { WalSenders: { Length: 4 } senders }
-                && senders.All(sender => sender.SyncState == (sender.ApplicationName == "stranger" ? "async" : "quorum") && sender.Flushed.IsKnown), TestServer.Stop);
+            await Eventually.HoldsAsync(
+                "all but the stranger count",
+                TestServer.Soon,
+                async () =>
+                    (await a.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql
+                        is SqlReading.Answered { WalSenders: { Length: 4 } senders }
+                    && senders.All(sender =>
+                        sender.SyncState == (sender.ApplicationName == "stranger" ? "async" : "quorum")
+                        && sender.Flushed.IsKnown
+                    ),
+                TestServer.Stop
+            );
             var reading = await a.ProbeAsync();
             Assert.All(reading.WalSenders, sender => Assert.True(sender.Written >= sender.Flushed));
             Assert.Equal("on", reading.SynchronousCommit);
@@ -190,6 +239,12 @@ public class Names_of_synchronous_standbys
     private static async Task SetAsync(TestServer server, string names) =>
         TestServer.Succeeds(await server.Server.SetCommitNamesAsync(names, TestServer.Stop));
 
-    private static Task WaitsAsync(TestServer server) => Eventually.HoldsAsync("a commit waits for a standby", TestServer.Soon, async () =>
-        await server.AskAsync("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1", TestServer.Stop);
+    private static Task WaitsAsync(TestServer server) =>
+        Eventually.HoldsAsync(
+            "a commit waits for a standby",
+            TestServer.Soon,
+            async () =>
+                await server.AskAsync("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1",
+            TestServer.Stop
+        );
 }

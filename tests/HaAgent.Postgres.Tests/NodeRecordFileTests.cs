@@ -20,9 +20,10 @@ public sealed class NodeRecordFileTests
 
     /// <summary>Otherwise the round trip below would not notice a new property that is not saved.</summary>
     [Fact]
-    public void SampleSetsEveryProperty() => Assert.All(
-        typeof(NodeRecord).GetProperties(),
-        property => Assert.NotEqual(property.GetValue(new NodeRecord()), property.GetValue(Record)));
+    public void SampleSetsEveryProperty() =>
+        Assert.All(typeof(NodeRecord).GetProperties(), property =>
+            Assert.NotEqual(property.GetValue(new NodeRecord()), property.GetValue(Record))
+        );
 
     [Fact]
     public async Task KeepsLastRecord_WhenDataDirectoryIsRemoved()
@@ -40,7 +41,12 @@ public sealed class NodeRecordFileTests
         var read = reopened.Read()!;
         Assert.Equal(Record.Sync.Voters.ToArray(), read.Sync.Voters.ToArray());
         Assert.Equal(
-            Record with { Sync = Record.Sync with { Voters = read.Sync.Voters, Version = DcsVersion.Absent } }, read);
+            Record with
+            {
+                Sync = Record.Sync with { Voters = read.Sync.Voters, Version = DcsVersion.Absent },
+            },
+            read
+        );
     }
 
     [Theory]

@@ -36,7 +36,8 @@ public sealed class ServerIdentityTests
             "the walsender holds the slot of the standby",
             TestServer.Soon,
             async () => (await a.ProbeAsync()).WalSenders is [{ ApplicationName: "b", Slot: "b" }],
-            TestServer.Stop);
+            TestServer.Stop
+        );
     }
 
     private static string CopyId(TestServer server) =>

@@ -10,8 +10,9 @@ public class SessionSettingsTests
     public async Task ProbeIsAnswered_WhenIdleSessionsTimeOut()
     {
         Assert.SkipWhen(PostgresInstallation.Major < 14, "idle_session_timeout is new in PostgreSQL 14");
-        await using var server = await TestServer.PrimaryAsync(
-            change: configuration => configuration["postgresql"]!["parameters"]!["idle_session_timeout"] = "1ms");
+        await using var server = await TestServer.PrimaryAsync(change: configuration =>
+            configuration["postgresql"]!["parameters"]!["idle_session_timeout"] = "1ms"
+        );
 
         // The exemption needs the server's version. The regular probe reads it, but the first may precede the pid file.
         await WaitForRegularProbeAsync(server);

@@ -66,7 +66,8 @@ public class SlotWalTests
         await using var primary = await PrimaryWithSlotAsync();
         await using var replica = await ReplicaWithCopyAsync(primary, "b");
         var segment = await primary.AskAsync(
-            "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'");
+            "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'"
+        );
         File.Delete(Path.Combine(primary.Options.DataDirectory, "pg_wal", segment!));
 
         var fetch = await replica.Server.FetchSlotWalAsync(primary.Upstream, "reports", TestServer.Stop);
@@ -95,7 +96,8 @@ public class SlotWalTests
             $"{name} has caught up",
             TestServer.Soon,
             async () => (await replica.ProbeAsync()).Replayed >= end,
-            TestServer.Stop);
+            TestServer.Stop
+        );
         return replica;
     }
 
@@ -107,10 +109,15 @@ public class SlotWalTests
         await replica.AskAsync("SELECT pg_promote()");
     }
 
-    private static JsonObject Configuration() => JsonNode.Parse("""
-        {
-          "slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}},
-          "postgresql": {"parameters": {"wal_level": "logical"}}
-        }
-        """)!.AsObject();
+    private static JsonObject Configuration() =>
+        JsonNode
+            .Parse(
+                """
+                {
+                  "slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}},
+                  "postgresql": {"parameters": {"wal_level": "logical"}}
+                }
+                """
+            )!
+            .AsObject();
 }

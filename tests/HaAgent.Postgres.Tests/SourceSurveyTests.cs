@@ -26,8 +26,12 @@ public class SourceSurveyTests
         await standby.StopAsync(); // reconnects without wal_retrieve_retry_interval
         await standby.StartAsync(asPrimary: false, source.Upstream);
         await source.AskAsync("INSERT INTO t VALUES ('later')");
-        await Eventually.HoldsAsync("the row arrives", TestServer.Soon, async () =>
-            await standby.AskAsync("SELECT count(*) FROM t") == "2", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the row arrives",
+            TestServer.Soon,
+            async () => await standby.AskAsync("SELECT count(*) FROM t") == "2",
+            TestServer.Stop
+        );
         await source.StopAsync(StopMode.Immediate);
         Assert.Contains("is unreachable", await LossAsync(standby, source), StringComparison.Ordinal);
     }

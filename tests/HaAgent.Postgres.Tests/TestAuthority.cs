@@ -17,7 +17,9 @@ internal sealed class TestAuthority
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true)
+        );
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
         _own = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1));
         File = Write($"{name}.crt", _own.ExportCertificatePem());
@@ -37,9 +39,18 @@ internal sealed class TestAuthority
         names.AddDnsName(host);
         request.CertificateExtensions.Add(names.Build());
         _issued = request.Create(_own, _own.NotBefore, _own.NotAfter, RandomNumberGenerator.GetBytes(8));
-        return (Write($"{name}.crt", _issued.ExportCertificatePem()), Write($"{name}.key", password is null
-            ? key.ExportPkcs8PrivateKeyPem()
-            : key.ExportEncryptedPkcs8PrivateKeyPem(password, new(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 10000))));
+        return (
+            Write($"{name}.crt", _issued.ExportCertificatePem()),
+            Write(
+                $"{name}.key",
+                password is null
+                    ? key.ExportPkcs8PrivateKeyPem()
+                    : key.ExportEncryptedPkcs8PrivateKeyPem(
+                        password,
+                        new(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 10000)
+                    )
+            )
+        );
     }
 
     /// <summary>A directory with one list, under the name by which OpenSSL looks for it.</summary>
@@ -52,13 +63,20 @@ internal sealed class TestAuthority
             builder.AddEntry(_issued!); // the caller has had one issued
         }
 
-        var list = builder.Build(_own, 1, DateTimeOffset.UtcNow.AddDays(1), HashAlgorithmName.SHA256, thisUpdate: DateTimeOffset.UtcNow.AddHours(-1));
+        var list = builder.Build(
+            _own,
+            1,
+            DateTimeOffset.UtcNow.AddDays(1),
+            HashAlgorithmName.SHA256,
+            thisUpdate: DateTimeOffset.UtcNow.AddHours(-1)
+        );
         var directory = Directory.CreateDirectory(Path.Combine(_folder, name)).FullName;
         var file = Write(Path.Combine(name, "list"), PemEncoding.WriteString("X509 CRL", list));
         var hash = await new ProcessRunner(TestServer.Clock).RunAsync(
             new Command(Testing.Processes.InstalledPrograms.OpenSsl, ["crl", "-hash", "-noout", "-in", file]),
             TestServer.Soon,
-            TestServer.Stop);
+            TestServer.Stop
+        );
         Assert.True(hash.Succeeded, hash.Complaint);
         System.IO.File.Move(file, Path.Combine(directory, hash.Output.Trim() + ".r0"));
         return directory;

@@ -21,8 +21,14 @@ internal sealed class TestServer : IAsyncDisposable
 
     private readonly bool _ownsFolder;
 
-    private TestServer(LocalPostgresServer server, PostgresOptions options, JsonObject configuration, string folder,
-        ListLogger log, bool ownsFolder)
+    private TestServer(
+        LocalPostgresServer server,
+        PostgresOptions options,
+        JsonObject configuration,
+        string folder,
+        ListLogger log,
+        bool ownsFolder
+    )
     {
         Server = server;
         Options = options;
@@ -44,7 +50,10 @@ internal sealed class TestServer : IAsyncDisposable
 
     /// <summary>Where the running server has its socket. It writes a relative name as it was given.</summary>
     private string SocketFolder =>
-        Path.GetFullPath(PostmasterPidFile.TryRead(Options.DataDirectory)?.SocketDirectory ?? Folder, Options.DataDirectory);
+        Path.GetFullPath(
+            PostmasterPidFile.TryRead(Options.DataDirectory)?.SocketDirectory ?? Folder,
+            Options.DataDirectory
+        );
 
     public Upstream Upstream => new(new(Options.Name), Server.Configuration.ConnUrl);
 
@@ -61,7 +70,12 @@ internal sealed class TestServer : IAsyncDisposable
 
     /// <param name="change">Changes the configuration before it is read.</param>
     public static async Task<TestServer> OpenAsync(
-        string name = "a", Action<JsonObject>? change = null, JsonObject? dynamicConfig = null, string? folder = null, string? runDirectory = null)
+        string name = "a",
+        Action<JsonObject>? change = null,
+        JsonObject? dynamicConfig = null,
+        string? folder = null,
+        string? runDirectory = null
+    )
     {
         var binDirectory = PostgresInstallation.BinDirectory; // first, so that a skipped test leaves no directory
         var ownsFolder = folder is null;
@@ -90,8 +104,11 @@ internal sealed class TestServer : IAsyncDisposable
                     ["shared_buffers"] = "16MB",
                 },
                 ["pg_hba"] = new JsonArray(
-                    "local all all scram-sha-256", "host all all 127.0.0.1/32 scram-sha-256",
-                    "local replication all scram-sha-256", "host replication all 127.0.0.1/32 scram-sha-256"),
+                    "local all all scram-sha-256",
+                    "host all all 127.0.0.1/32 scram-sha-256",
+                    "local replication all scram-sha-256",
+                    "host replication all 127.0.0.1/32 scram-sha-256"
+                ),
             },
             ["bootstrap"] = new JsonObject
             {
@@ -110,8 +127,12 @@ internal sealed class TestServer : IAsyncDisposable
     /// <paramref name="fresh"/>.</param>
     /// <param name="fresh">Created for this test; otherwise a copy of one that was created once.</param>
     public static async Task<TestServer> PrimaryAsync(
-        string name = "a", Action<JsonObject>? change = null, JsonObject? dynamicConfig = null, string? folder = null,
-            bool fresh = false)
+        string name = "a",
+        Action<JsonObject>? change = null,
+        JsonObject? dynamicConfig = null,
+        string? folder = null,
+        bool fresh = false
+    )
     {
         var test = await OpenAsync(name, change, dynamicConfig, folder);
         try
@@ -126,7 +147,9 @@ internal sealed class TestServer : IAsyncDisposable
 
             var copied = await new ProcessRunner(Clock).RunAsync(
                 new Command("/bin/cp", ["-a", await TemplateCluster.DirectoryAsync(), test.Options.DataDirectory]),
-                    Soon, Stop);
+                Soon,
+                Stop
+            );
             Assert.True(copied.Succeeded, copied.Complaint);
             await test.StartAsync(asPrimary: true);
             return test;
@@ -140,13 +163,20 @@ internal sealed class TestServer : IAsyncDisposable
 
     /// <summary>A replica of this server that runs.</summary>
     public async Task<TestServer> ReplicaAsync(
-        string name, Action<JsonObject>? change = null, JsonObject? dynamicConfig = null)
+        string name,
+        Action<JsonObject>? change = null,
+        JsonObject? dynamicConfig = null
+    )
     {
         var replica = await OpenAsync(name, change, dynamicConfig, Folder);
         try
         {
-            Succeeds(await Server.ChangeSlotsAsync(
-                [new SlotChange.CreatePhysical(new NodeName(name).SlotName())], TestServer.Stop));
+            Succeeds(
+                await Server.ChangeSlotsAsync(
+                    [new SlotChange.CreatePhysical(new NodeName(name).SlotName())],
+                    TestServer.Stop
+                )
+            );
             Succeeds(await replica.Server.CloneAsync(new(Upstream), TestServer.Stop));
             await replica.StartAsync(asPrimary: false, Upstream);
             return replica;
@@ -192,15 +222,18 @@ internal sealed class TestServer : IAsyncDisposable
         return (await command.ExecuteScalarAsync())?.ToString();
     }
 
-    public NpgsqlDataSource DataSource(string? password = null) => NpgsqlDataSource.Create(new NpgsqlConnectionStringBuilder
-    {
-        Host = SocketFolder,
-        Port = Options.Port,
-        Username = Options.Superuser.Username,
-        Password = password ?? Options.Superuser.Password,
-        Database = "postgres",
-        Pooling = false,
-    });
+    public NpgsqlDataSource DataSource(string? password = null) =>
+        NpgsqlDataSource.Create(
+            new NpgsqlConnectionStringBuilder
+            {
+                Host = SocketFolder,
+                Port = Options.Port,
+                Username = Options.Superuser.Username,
+                Password = password ?? Options.Superuser.Password,
+                Database = "postgres",
+                Pooling = false,
+            }
+        );
 
     /// <summary>A probe that has seen nothing of this server yet, and is let in wherever it asks.</summary>
     public PostgresProbe NewProbe()
@@ -221,7 +254,8 @@ internal sealed class TestServer : IAsyncDisposable
         if (_ownsFolder)
         {
             await Eventually.HoldsAsync("all processes of the folder have gone", Soon, () =>
-                ProcScan.MembersOf(Directory.GetDirectories(Folder)).Count == 0);
+                ProcScan.MembersOf(Directory.GetDirectories(Folder)).Count == 0
+            );
             Directory.Delete(Folder, recursive: true);
         }
     }
@@ -239,9 +273,13 @@ internal sealed class ListLogger : ILogger
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState,
-        Exception?, string> formatter) =>
-        _lines.Enqueue($"{logLevel} {eventId.Id} {formatter(state, exception)} {exception}");
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    ) => _lines.Enqueue($"{logLevel} {eventId.Id} {formatter(state, exception)} {exception}");
 
     public override string ToString() => string.Join('\n', _lines);
 }

@@ -16,7 +16,8 @@ public sealed class The_cache_of_the_dynamic_configuration : IDisposable
     [InlineData(Owner | UnixFileMode.UserExecute, Owner)]
     [InlineData(
         Owner | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.GroupExecute,
-        Owner | UnixFileMode.GroupRead)]
+        Owner | UnixFileMode.GroupRead
+    )]
     public void Is_written_whole_and_read_back_with_the_modes_of_the_data(UnixFileMode data, UnixFileMode file)
     {
         File.SetUnixFileMode(_folder.Path, data);
@@ -36,6 +37,9 @@ public sealed class The_cache_of_the_dynamic_configuration : IDisposable
         File.WriteAllText(Path.Combine(_folder.Path, "patroni.dynamic.json"), "{\"ttl\":");
         Assert.Null(DynamicConfigurationCache.Read(_folder.Path));
         Assert.StartsWith(
-            "Could not write /nowhere/", DynamicConfigurationCache.Write("/nowhere", []), StringComparison.Ordinal);
+            "Could not write /nowhere/",
+            DynamicConfigurationCache.Write("/nowhere", []),
+            StringComparison.Ordinal
+        );
     }
 }

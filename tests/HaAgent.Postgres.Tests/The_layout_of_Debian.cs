@@ -18,7 +18,8 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         if (_folder is not null)
         {
             await Eventually.HoldsAsync("the servers have gone", TestServer.Soon, () =>
-                ProcScan.MembersOf(Directory.GetDirectories(Path.Combine(_folder, "lib"))).Count == 0);
+                ProcScan.MembersOf(Directory.GetDirectories(Path.Combine(_folder, "lib"))).Count == 0
+            );
             Directory.Delete(_folder, recursive: true);
         }
     }
@@ -27,7 +28,11 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
     public async Task Is_taken_over_as_it_is()
     {
         await using var a = await ClusterAsync("a");
-        await File.WriteAllTextAsync(Path.Combine(a.Options.ConfigDirectory, "conf.d", "own.conf"), "deadlock_timeout = 7s\n", TestServer.Stop);
+        await File.WriteAllTextAsync(
+            Path.Combine(a.Options.ConfigDirectory, "conf.d", "own.conf"),
+            "deadlock_timeout = 7s\n",
+            TestServer.Stop
+        );
         const UnixFileMode Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
         var conf = Path.Combine(a.Options.ConfigDirectory, "postgresql.conf");
         File.SetUnixFileMode(conf, Mode);
@@ -40,8 +45,15 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         Assert.Equal(Path.Combine(a.Options.ConfigDirectory, "pg_hba.conf"), await a.AskAsync("SHOW hba_file"));
         Assert.Equal("7s", await a.AskAsync("SHOW deadlock_timeout"));
         Assert.Equal(Mode, File.GetUnixFileMode(conf)); // whoever could read the old one can read the new one
-        Assert.Equal(hba, await File.ReadAllTextAsync(Path.Combine(a.Options.ConfigDirectory, "pg_hba.conf"), TestServer.Stop));
-        Assert.Contains(a.Options.DataDirectory, (await DebianAsync(a.Folder, "pg_lsclusters")).Output, StringComparison.Ordinal);
+        Assert.Equal(
+            hba,
+            await File.ReadAllTextAsync(Path.Combine(a.Options.ConfigDirectory, "pg_hba.conf"), TestServer.Stop)
+        );
+        Assert.Contains(
+            a.Options.DataDirectory,
+            (await DebianAsync(a.Folder, "pg_lsclusters")).Output,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -55,13 +67,25 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
 
         Assert.Equal(b.Options.DataDirectory, await b.AskAsync("SHOW data_directory"));
         Assert.Equal(Path.Combine(b.Options.ConfigDirectory, "pg_hba.conf"), await b.AskAsync("SHOW hba_file"));
-        await Eventually.HoldsAsync("b streams", TestServer.Soon, async () =>
-            (await b.ProbeAsync()).ReplicationState == "streaming", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "b streams",
+            TestServer.Soon,
+            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            TestServer.Stop
+        );
         var listed = (await DebianAsync(a.Folder, "pg_lsclusters", "--start-conf")).Output.Split('\n');
-        Assert.Contains(",disabled", Assert.Single(listed, line => line.Contains(b.Options.DataDirectory, StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains(
+            ",disabled",
+            Assert.Single(listed, line => line.Contains(b.Options.DataDirectory, StringComparison.Ordinal)),
+            StringComparison.Ordinal
+        );
 
         Assert.All(["pg_hba.conf", "pg_ident.conf"], name =>
-            Assert.False(File.GetUnixFileMode(Path.Combine(b.Options.ConfigDirectory, name)).HasFlag(UnixFileMode.OtherRead), $"{name} is open to all users"));
+            Assert.False(
+                File.GetUnixFileMode(Path.Combine(b.Options.ConfigDirectory, name)).HasFlag(UnixFileMode.OtherRead),
+                $"{name} is open to all users"
+            )
+        );
 
         // What is in the leader's conf.d stays there, but the folder has its effect here too.
         var folder = Path.Combine(b.Options.ConfigDirectory, "conf.d");
@@ -85,7 +109,11 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
 
         File.Delete(start);
         Assert.Null(DebianBoot.FindRisk(a.Options)); // such a folder means nothing where Debian does not look
-        Assert.Contains($"{start} is missing", DebianBoot.FindRisk(a.Options, clusters: Path.Combine(a.Folder, "etc")), StringComparison.Ordinal);
+        Assert.Contains(
+            $"{start} is missing",
+            DebianBoot.FindRisk(a.Options, clusters: Path.Combine(a.Folder, "etc")),
+            StringComparison.Ordinal
+        );
     }
 
     /// <summary>The agent has taken over a server that runs, and that server is killed before the agent has started it once.</summary>
@@ -95,21 +123,27 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         await using var a = await ClusterAsync("a");
         await a.StartAsync(asPrimary: true);
         await a.AskAsync("CREATE ROLE replicator REPLICATION LOGIN PASSWORD 'repl:se\\cret'");
-        await a.AskAsync("""
+        await a.AskAsync(
+            """
             CREATE ROLE rewinder LOGIN PASSWORD 'rewind''er';
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_ls_dir(text, boolean, boolean) TO rewinder;
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_stat_file(text, boolean) TO rewinder;
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_read_binary_file(text) TO rewinder;
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean) TO rewinder;
-            """); // as docs/debian.md says
+            """
+        ); // as docs/debian.md says
         await using var b = await a.ReplicaAsync("b", Configured(a.Folder, "b"));
         await Histories.DivergeAsync(a, b);
         a.Server.Kill();
         Assert.True(await a.Server.WaitForExitAsync(TestServer.In(10), TestServer.Stop));
-        await File.WriteAllTextAsync(Path.Combine(a.Options.DataDirectory, "postmaster.opts"), $"""
+        await File.WriteAllTextAsync(
+            Path.Combine(a.Options.DataDirectory, "postmaster.opts"),
+            $"""
             {PostgresInstallation.BinDirectory}/postgres "-D" "{a.Options.DataDirectory}" "-c" "config_file={a.Options.ConfigDirectory}/postgresql.conf"
 
-            """, TestServer.Stop);
+            """,
+            TestServer.Stop
+        );
 
         Assert.True((await b.Server.CompareAsync(b.Upstream, TestServer.Stop)).IsSameTimeline); // reads all that a comparison may ask for
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
@@ -122,19 +156,26 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
     [Fact]
     public void Keeps_its_files_readable_but_not_while_they_hold_a_password()
     {
-        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite, All = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            All = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
         using var folder = TempFolder.Create("modes");
-        var (original, file) = (Path.Combine(folder.Path, "postgresql.base.conf"), Path.Combine(folder.Path, "postgresql.conf"));
+        var (original, file) = (
+            Path.Combine(folder.Path, "postgresql.base.conf"),
+            Path.Combine(folder.Path, "postgresql.conf")
+        );
         File.WriteAllText(original, "");
         foreach (var mode in new[] { All, OwnerOnly | UnixFileMode.GroupRead })
         {
             File.SetUnixFileMode(original, mode);
             File.Delete(file);
-            Assert.Equal([mode, mode, OwnerOnly, mode], new[] { "a = 1", "a = 2", "primary_conninfo = 'sslpassword=''x'''", "a = 1" }.Select(content =>
-            {
-                AtomicFile.WriteConfiguration(file, content, "/data", like: original);
-                return File.GetUnixFileMode(file);
-            }));
+            Assert.Equal(
+                [mode, mode, OwnerOnly, mode],
+                new[] { "a = 1", "a = 2", "primary_conninfo = 'sslpassword=''x'''", "a = 1" }.Select(content =>
+                {
+                    AtomicFile.WriteConfiguration(file, content, "/data", like: original);
+                    return File.GetUnixFileMode(file);
+                })
+            );
         }
     }
 
@@ -142,16 +183,26 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
     [InlineData(13, true)]
     [InlineData(14, true)]
     [InlineData(15, false)]
-    public void Has_a_folder_for_statistics_that_a_reboot_removes_and_a_start_before_version_15_creates(int major, bool isCreated)
+    public void Has_a_folder_for_statistics_that_a_reboot_removes_and_a_start_before_version_15_creates(
+        int major,
+        bool isCreated
+    )
     {
         using var folder = TempFolder.Create("statistics");
-        var (file, wanted) = (Path.Combine(folder.Path, "postgresql.conf"), Path.Combine(folder.Path, "run", $"{major}-main.pg_stat_tmp"));
+        var (file, wanted) = (
+            Path.Combine(folder.Path, "postgresql.conf"),
+            Path.Combine(folder.Path, "run", $"{major}-main.pg_stat_tmp")
+        );
         File.WriteAllText(file, $"stats_temp_directory = '{wanted}'\n");
 
         StatisticsFolder.Prepare(file, folder.Path, new(major * 10000), Assert.Fail);
 
         Assert.Equal(isCreated, Directory.Exists(wanted));
-        Assert.True(!isCreated || File.GetUnixFileMode(wanted) == (UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute));
+        Assert.True(
+            !isCreated
+                || File.GetUnixFileMode(wanted)
+                    == (UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute)
+        );
     }
 
     [Fact]
@@ -172,34 +223,59 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         var found = LayoutCheck.Find(options, [], debian: Path.Combine(a.Folder, "etc"));
 
         Directory.Delete(closed); // nobody could look into it to remove it with the rest
-        Assert.EndsWith($"is in {a.Options.ConfigDirectory}: set postgresql.config_dir to it", found, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"is in {a.Options.ConfigDirectory}: set postgresql.config_dir to it",
+            found,
+            StringComparison.Ordinal
+        );
     }
 
     private async Task<TestServer> ClusterAsync(string name)
     {
-        Assert.SkipUnless(PostgresInstallation.IsDebians && UnixFile.IsExecutable("/usr/bin/pg_createcluster"), "this PostgreSQL is not of a Debian package");
+        Assert.SkipUnless(
+            PostgresInstallation.IsDebians && UnixFile.IsExecutable("/usr/bin/pg_createcluster"),
+            "this PostgreSQL is not of a Debian package"
+        );
         var folder = _folder = TestServer.NewFolder();
         Directory.CreateDirectory(Path.Combine(folder, "etc"));
         Directory.CreateDirectory(Path.Combine(folder, "lib"));
-        var made = await DebianAsync(folder, "pg_createcluster", $"{PostgresInstallation.Major}", name, "-d", Path.Combine(folder, "lib", name),
-            "-s", folder, "-l", Path.Combine(folder, name + ".log"), "--start-conf=disabled");
+        var made = await DebianAsync(
+            folder,
+            "pg_createcluster",
+            $"{PostgresInstallation.Major}",
+            name,
+            "-d",
+            Path.Combine(folder, "lib", name),
+            "-s",
+            folder,
+            "-l",
+            Path.Combine(folder, name + ".log"),
+            "--start-conf=disabled"
+        );
         Assert.True(made.Succeeded, made.Complaint);
         return await TestServer.OpenAsync(name, folder: folder, change: Configured(folder, name));
     }
 
-    private static Action<JsonObject> Configured(string folder, string name) => configuration =>
-    {
-        var section = configuration["postgresql"]!.AsObject();
-        section["data_dir"] = Path.Combine(folder, "lib", name);
-        section["config_dir"] = Path.Combine(folder, "etc", $"{PostgresInstallation.Major}", name);
-        section.Remove("pg_hba");
+    private static Action<JsonObject> Configured(string folder, string name) =>
+        configuration =>
+        {
+            var section = configuration["postgresql"]!.AsObject();
+            section["data_dir"] = Path.Combine(folder, "lib", name);
+            section["config_dir"] = Path.Combine(folder, "etc", $"{PostgresInstallation.Major}", name);
+            section.Remove("pg_hba");
 
-        // pg_createcluster names the superuser after the operating system user, and configures peer authentication.
-        section["authentication"]!["superuser"] = new JsonObject { ["username"] = Environment.UserName };
-        section["parameters"] = new JsonObject { ["fsync"] = "off" };
-    };
+            // pg_createcluster names the superuser after the operating system user, and configures peer authentication.
+            section["authentication"]!["superuser"] = new JsonObject { ["username"] = Environment.UserName };
+            section["parameters"] = new JsonObject { ["fsync"] = "off" };
+        };
 
-    private static Task<ProcessResult> DebianAsync(string folder, string program, params string[] arguments) => new ProcessRunner(TestServer.Clock).RunAsync(
-        new("/usr/bin/" + program, arguments) { Environment = new Dictionary<string, string> { ["PG_CLUSTER_CONF_ROOT"] = Path.Combine(folder, "etc") } },
-        TestServer.Soon, TestServer.Stop);
+    private static Task<ProcessResult> DebianAsync(string folder, string program, params string[] arguments) =>
+        new ProcessRunner(TestServer.Clock).RunAsync(
+            new("/usr/bin/" + program, arguments)
+            {
+                Environment = new Dictionary<string, string> { ["PG_CLUSTER_CONF_ROOT"] = Path.Combine(folder, "etc") },
+            },
+            TestServer.Soon,
+            TestServer.Stop
+        );
 }

@@ -13,8 +13,10 @@ public class The_local_options
     public void Are_read_with_their_defaults()
     {
         var options = PostgresOptions.Read(Awkward_values.Minimal(), "demo", "a");
-        Assert.Equal(("127.0.0.1", 5432, "/data/a", "/data/a"),
-            (options.ListenAddresses, options.Port, options.DataDirectory, options.ConfigDirectory));
+        Assert.Equal(
+            ("127.0.0.1", 5432, "/data/a", "/data/a"),
+            (options.ListenAddresses, options.Port, options.DataDirectory, options.ConfigDirectory)
+        );
         Assert.Equal(("127.0.0.1", 5432), options.ConnectAddress);
         Assert.EndsWith("/pgpass", options.PassFile, StringComparison.Ordinal);
         Assert.Same(options.Superuser, options.Rewind);
@@ -53,20 +55,33 @@ public class The_local_options
     public void Refuse_what_initdb_must_not_be_told_and_a_method_that_cannot_be_called()
     {
         var configuration = Awkward_values.Minimal();
-        configuration["bootstrap"] =
-            new JsonObject { ["initdb"] = new JsonArray("data-checksums", new JsonObject { ["pgdata"] = "/x" }) };
-        Assert.Contains("pgdata",
+        configuration["bootstrap"] = new JsonObject
+        {
+            ["initdb"] = new JsonArray("data-checksums", new JsonObject { ["pgdata"] = "/x" }),
+        };
+        Assert.Contains(
+            "pgdata",
             Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a")).Message,
-                StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
-        configuration["bootstrap"] =
-            new JsonObject { ["method"] = "pitr", ["pitr"] = new JsonObject { ["command"] = "restore '" } };
-        Assert.Equal("bootstrap.pitr.command",
-            Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a")).Setting);
-
-        configuration["bootstrap"] =
-            new JsonObject { ["initdb"] = new JsonObject { ["data-checksums"] = true, ["locale"] = "'C.UTF-8'" } };
+        configuration["bootstrap"] = new JsonObject
+        {
+            ["method"] = "pitr",
+            ["pitr"] = new JsonObject { ["command"] = "restore '" },
+        };
         Assert.Equal(
-            ["--data-checksums", "--locale=C.UTF-8"], PostgresOptions.Read(configuration, "demo", "a").InitDbArguments);
+            "bootstrap.pitr.command",
+            Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a")).Setting
+        );
+
+        configuration["bootstrap"] = new JsonObject
+        {
+            ["initdb"] = new JsonObject { ["data-checksums"] = true, ["locale"] = "'C.UTF-8'" },
+        };
+        Assert.Equal(
+            ["--data-checksums", "--locale=C.UTF-8"],
+            PostgresOptions.Read(configuration, "demo", "a").InitDbArguments
+        );
     }
 }

@@ -12,15 +12,32 @@ public class The_progress_of_a_copy
         await using var a = await TestServer.OpenAsync();
         using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
 
-        var problem = await new CopyProgress(context, every: TimeSpan.FromMilliseconds(5), patience: TimeSpan.FromHours(1)).DuringAsync(async _ =>
-        {
-            var folder = Path.Combine(a.Options.DataDirectory, "base", "1");
-            Directory.CreateDirectory(folder);
-            await File.WriteAllBytesAsync(Path.Combine(folder, "one"), new byte[3000], TestServer.Stop);
-            await File.WriteAllBytesAsync(Path.Combine(a.Options.DataDirectory, "two"), new byte[500], TestServer.Stop);
-            await Eventually.HoldsAsync("both files are counted", TestServer.Soon, () => context.Board.Latest.Copied == new ByteCount(3500), TestServer.Stop);
-            return "the end";
-        }, overOldFiles: false, TestServer.Stop);
+        var problem = await new CopyProgress(
+            context,
+            every: TimeSpan.FromMilliseconds(5),
+            patience: TimeSpan.FromHours(1)
+        ).DuringAsync(
+            async _ =>
+            {
+                var folder = Path.Combine(a.Options.DataDirectory, "base", "1");
+                Directory.CreateDirectory(folder);
+                await File.WriteAllBytesAsync(Path.Combine(folder, "one"), new byte[3000], TestServer.Stop);
+                await File.WriteAllBytesAsync(
+                    Path.Combine(a.Options.DataDirectory, "two"),
+                    new byte[500],
+                    TestServer.Stop
+                );
+                await Eventually.HoldsAsync(
+                    "both files are counted",
+                    TestServer.Soon,
+                    () => context.Board.Latest.Copied == new ByteCount(3500),
+                    TestServer.Stop
+                );
+                return "the end";
+            },
+            overOldFiles: false,
+            TestServer.Stop
+        );
 
         Assert.Equal("the end", problem);
         Assert.Null(context.Board.Latest.Copied);
@@ -35,8 +52,15 @@ public class The_progress_of_a_copy
         using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
         var program = new DataDirectoryProgram(context, new(context));
 
-        var problem = await new CopyProgress(context, every: TimeSpan.FromMilliseconds(100), patience: TimeSpan.FromSeconds(2))
-            .DuringAsync(stop => program.RunAsync("method", "/bin/sh", ["-c", script], [], "", stop), overOldFiles: true, TestServer.Stop);
+        var problem = await new CopyProgress(
+            context,
+            every: TimeSpan.FromMilliseconds(100),
+            patience: TimeSpan.FromSeconds(2)
+        ).DuringAsync(
+            stop => program.RunAsync("method", "/bin/sh", ["-c", script], [], "", stop),
+            overOldFiles: true,
+            TestServer.Stop
+        );
 
         Assert.Contains(end, problem, StringComparison.Ordinal);
     }

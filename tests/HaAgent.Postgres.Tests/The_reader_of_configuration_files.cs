@@ -28,13 +28,28 @@ public class The_reader_of_configuration_files
         await File.WriteAllTextAsync(conf, text + "\n", TestServer.Stop);
         await File.WriteAllTextAsync(Path.Combine(folder, "more.conf"), "data_directory = '/more'\n", TestServer.Stop);
         var inner = Directory.CreateDirectory(Path.Combine(folder, "sub.d")).FullName;
-        foreach (var (name, place) in new[] { ("a.conf", "/sub/a"), ("b.conf", "/sub/b"), ("B.conf", "/sub/B"), (".c.conf", "/hidden"), ("d.txt", "/text") })
+        foreach (
+            var (name, place) in new[]
+            {
+                ("a.conf", "/sub/a"),
+                ("b.conf", "/sub/b"),
+                ("B.conf", "/sub/B"),
+                (".c.conf", "/hidden"),
+                ("d.txt", "/text"),
+            }
+        )
         {
             await File.WriteAllTextAsync(Path.Combine(inner, name), $"data_directory = '{place}'\n", TestServer.Stop);
         }
 
         var asked = await new ProcessRunner(TestServer.Clock).RunAsync(
-            new(Path.Combine(PostgresInstallation.BinDirectory, "postgres"), ["-C", "data_directory", "-D", folder, "--config-file=" + conf]), TestServer.Soon, TestServer.Stop);
+            new(
+                Path.Combine(PostgresInstallation.BinDirectory, "postgres"),
+                ["-C", "data_directory", "-D", folder, "--config-file=" + conf]
+            ),
+            TestServer.Soon,
+            TestServer.Stop
+        );
 
         Assert.True(asked.Succeeded, asked.Complaint);
         Assert.Equal(asked.Output.TrimEnd('\n'), ConfReader.Read(conf).InForce("data_directory")?.Value ?? folder);

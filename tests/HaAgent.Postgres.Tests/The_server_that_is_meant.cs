@@ -20,8 +20,12 @@ public class The_server_that_is_meant
             Assert.False(result.Done);
             AssertNamesTheLine(result.Detail, conf, old);
             Assert.False(Directory.Exists(a.Options.DataDirectory));
-            Assert.Contains((await PostgresPreflight.CheckAsync(a.Options, [], TestServer.Clock, TestServer.Stop)).Select(problem => problem.Message),
-                problem => problem.Contains($"{conf}, line 2, sets data_directory = '{old}'", StringComparison.Ordinal));
+            Assert.Contains(
+                (await PostgresPreflight.CheckAsync(a.Options, [], TestServer.Clock, TestServer.Stop)).Select(problem =>
+                    problem.Message
+                ),
+                problem => problem.Contains($"{conf}, line 2, sets data_directory = '{old}'", StringComparison.Ordinal)
+            );
         }
 
         AssertNeverStarted(old);
@@ -40,7 +44,12 @@ public class The_server_that_is_meant
             await CopyAsync(old, a.Options.DataDirectory);
             var conf = Conf(folder, $"include_if_exists 'nothing'\ndata_directory '{old}'\n", file);
 
-            var result = await a.Server.StartAsync(new(true, null), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+            var result = await a.Server.StartAsync(
+                new(true, null),
+                TestServer.In(30),
+                TestServer.Soon,
+                TestServer.Stop
+            );
 
             Assert.Equal(StartOutcome.Failed, result.Outcome);
             AssertNamesTheLine(result.Detail, conf, old);
@@ -61,12 +70,20 @@ public class The_server_that_is_meant
         await using var a = await TestServer.PrimaryAsync();
         await a.StopAsync();
         await File.AppendAllTextAsync(
-            Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"), $"\ndata_directory = '{a.Options.DataDirectory}/'\n", TestServer.Stop);
+            Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"),
+            $"\ndata_directory = '{a.Options.DataDirectory}/'\n",
+            TestServer.Stop
+        );
         await a.StartAsync(asPrimary: true);
 
         await A_file_of_the_operator.ReloadAsync(a, section => section["parameters"]!["work_mem"] = "12MB");
 
-        await Eventually.HoldsAsync("the reload has taken effect", TestServer.Soon, async () => await a.AskAsync("SHOW work_mem") == "12MB", TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the reload has taken effect",
+            TestServer.Soon,
+            async () => await a.AskAsync("SHOW work_mem") == "12MB",
+            TestServer.Stop
+        );
         Assert.Equal("", await a.AskAsync("SELECT string_agg(name, ' ') FROM pg_settings WHERE pending_restart"));
     }
 
@@ -75,14 +92,17 @@ public class The_server_that_is_meant
     {
         var (folder, old) = await OldServerAsync();
         await using (var a = await TestServer.PrimaryAsync(folder: folder, change: configuration =>
-        {
-            var parameters = configuration["postgresql"]!["parameters"]!.AsObject();
-            parameters["data_directory"] = old;
-            parameters["config_file"] = "/etc/postgresql/postgresql.conf";
-        }))
+            {
+                var parameters = configuration["postgresql"]!["parameters"]!.AsObject();
+                parameters["data_directory"] = old;
+                parameters["config_file"] = "/etc/postgresql/postgresql.conf";
+            }))
         {
             Assert.Equal(a.Options.DataDirectory, await a.AskAsync("SHOW data_directory"));
-            Assert.Equal(Path.Combine(a.Options.DataDirectory, "postgresql.conf"), await a.AskAsync("SHOW config_file"));
+            Assert.Equal(
+                Path.Combine(a.Options.DataDirectory, "postgresql.conf"),
+                await a.AskAsync("SHOW config_file")
+            );
             Assert.Contains("data_directory", a.Log.ToString(), StringComparison.Ordinal);
             Assert.Contains("config_file", a.Log.ToString(), StringComparison.Ordinal);
         }
@@ -94,7 +114,8 @@ public class The_server_that_is_meant
     private static void AssertNamesTheLine(string said, string conf, string old) =>
         Assert.Contains($"{conf}, line 2, sets data_directory = '{old}'", said, StringComparison.Ordinal);
 
-    private static void AssertNeverStarted(string old) => Assert.False(File.Exists(Path.Combine(old, "postmaster.opts")), $"a server was started in {old}");
+    private static void AssertNeverStarted(string old) =>
+        Assert.False(File.Exists(Path.Combine(old, "postmaster.opts")), $"a server was started in {old}");
 
     /// <summary>A server that has nothing to do with the one under test, in the same folder.</summary>
     private static async Task<(string Folder, string Old)> OldServerAsync()
@@ -108,7 +129,11 @@ public class The_server_that_is_meant
 
     private static async Task CopyAsync(string from, string to)
     {
-        var copied = await new ProcessRunner(TestServer.Clock).RunAsync(new("/bin/cp", ["-a", from, to]), TestServer.Soon, TestServer.Stop);
+        var copied = await new ProcessRunner(TestServer.Clock).RunAsync(
+            new("/bin/cp", ["-a", from, to]),
+            TestServer.Soon,
+            TestServer.Stop
+        );
         Assert.True(copied.Succeeded, copied.Complaint);
     }
 
@@ -119,10 +144,11 @@ public class The_server_that_is_meant
         return path;
     }
 
-    private static Task<TestServer> OpenAsync(string folder, string? customConf = null) => TestServer.OpenAsync(folder: folder, change: configuration =>
-    {
-        var section = configuration["postgresql"]!.AsObject();
-        section["config_dir"] = Path.Combine(folder, "conf");
-        section["custom_conf"] = customConf;
-    });
+    private static Task<TestServer> OpenAsync(string folder, string? customConf = null) =>
+        TestServer.OpenAsync(folder: folder, change: configuration =>
+        {
+            var section = configuration["postgresql"]!.AsObject();
+            section["config_dir"] = Path.Combine(folder, "conf");
+            section["custom_conf"] = customConf;
+        });
 }

@@ -34,12 +34,14 @@ public sealed class UnusualPathTests : IDisposable
         // A shell stands in for the server. It blocks until its standard input is closed.
         var program = _folder.File("postgres");
         File.Copy("/bin/sh", program);
-        using var process = Process.Start(new ProcessStartInfo(program, ["-c", "echo; read _", argument])
-        {
-            WorkingDirectory = _folder.Path,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        })!;
+        using var process = Process.Start(
+            new ProcessStartInfo(program, ["-c", "echo; read _", argument])
+            {
+                WorkingDirectory = _folder.Path,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            }
+        )!;
         await using var input = process.StandardInput;
         await process.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken);
 

@@ -108,7 +108,8 @@ public sealed class WalEndTests
                 configuration["bootstrap"]!["initdb"]!.AsArray().Add(JsonNode.Parse("""{"wal-segsize":"1"}"""));
             },
             dynamicConfig: JsonNode.Parse("""{"postgresql":{"parameters":{"wal_keep_size":"16MB"}}}""")!.AsObject(),
-            fresh: true);
+            fresh: true
+        );
         await a.StopAsync();
         var (link, target) = (WalFolder(a), Path.Combine(a.Folder, "wal"));
         Directory.Move(link, target);
@@ -121,8 +122,10 @@ public sealed class WalEndTests
         // This record spans two recycled segments.
         await CommitAsync(a, 1 << 20);
 
-        Assert.Equal("True", await a.AskAsync(
-            "SELECT max(name) > pg_walfile_name(pg_current_wal_lsn()) FROM pg_ls_waldir()"));
+        Assert.Equal(
+            "True",
+            await a.AskAsync("SELECT max(name) > pg_walfile_name(pg_current_wal_lsn()) FROM pg_ls_waldir()")
+        );
         await AssertEndIsFlushLsnAsync(a);
     }
 
@@ -139,7 +142,8 @@ public sealed class WalEndTests
             "the standby has the WAL",
             TestServer.Soon,
             async () => await LsnAsync(b, "pg_last_wal_receive_lsn()") == flushed,
-            TestServer.Stop);
+            TestServer.Stop
+        );
         await b.StopAsync();
         Assert.Equal(new(new(1), flushed), await WalEndAsync(b));
 
@@ -217,7 +221,8 @@ public sealed class WalEndTests
             "an idle background writer",
             TestServer.Soon,
             () => server.AskAsync("SELECT pid FROM pg_stat_activity WHERE wait_event ILIKE 'BgWriter%'"),
-            TestServer.Stop);
+            TestServer.Stop
+        );
         LinuxProcesses.Send(int.Parse(pid, CultureInfo.InvariantCulture), Signal.Stop);
     }
 

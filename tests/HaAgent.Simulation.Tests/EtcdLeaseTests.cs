@@ -6,7 +6,11 @@ namespace HaAgent.Simulation.Tests;
 
 public sealed class A_lease_in_the_simulated_etcd
 {
-    private static readonly EtcdTiming Short = new(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3));
+    private static readonly EtcdTiming Short = new(
+        TimeSpan.FromSeconds(8),
+        TimeSpan.FromSeconds(2),
+        TimeSpan.FromSeconds(3)
+    );
 
     [Fact]
     public void Ends_after_its_time_and_not_much_later()
@@ -15,7 +19,9 @@ public sealed class A_lease_in_the_simulated_etcd
         var ended = TimeSpan.Zero;
         var granted = TimeSpan.Zero;
         run.Etcd.KeyChanged += change =>
-            ended = change is { Path: "k", After: null, Cause.Kind: ChangeCause.LeaseExpiry } ? run.World.Time.Now : ended;
+            ended = change is { Path: "k", After: null, Cause.Kind: ChangeCause.LeaseExpiry }
+                ? run.World.Time.Now
+                : ended;
         run.Run(async () =>
         {
             var lease = await run.Grant(10);
@@ -31,7 +37,9 @@ public sealed class A_lease_in_the_simulated_etcd
     public void Is_never_shorter_than_etcd_allows()
     {
         var run = new EtcdRun(1);
-        run.Run(async () => Assert.Equal(2, (await run.Call(EtcdMethods.LeaseGrant, new() { TTL = 1 }, 0)).Message!.TTL));
+        run.Run(async () =>
+            Assert.Equal(2, (await run.Call(EtcdMethods.LeaseGrant, new() { TTL = 1 }, 0)).Message!.TTL)
+        );
     }
 
     [Fact]
@@ -161,7 +169,10 @@ public sealed class A_lease_in_the_simulated_etcd
             Assert.True(run.Etcd.Faults.EarlyRevoke("/service/batman/leader"));
             await run.Wait(TimeSpan.FromSeconds(0.1));
             Assert.Null(run.Etcd.Leader("/service/batman/"));
-            Assert.Equal(LeaseOutcome.NotHeld, (await dcs.RenewAsync(mayCreate: false, run.Soon, EtcdRun.Stop)).Outcome);
+            Assert.Equal(
+                LeaseOutcome.NotHeld,
+                (await dcs.RenewAsync(mayCreate: false, run.Soon, EtcdRun.Stop)).Outcome
+            );
         });
     }
 }

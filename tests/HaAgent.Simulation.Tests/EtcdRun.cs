@@ -22,7 +22,10 @@ internal sealed class EtcdRun
     {
         World = new(seed);
         World.Journal.Keeps = true;
-        Etcd = new(World, [.. Enumerable.Range(1, members).Select(i => new SimHost(World, $"etcd{i}", 1 + (i * 0.0001)))]);
+        Etcd = new(
+            World,
+            [.. Enumerable.Range(1, members).Select(i => new SimHost(World, $"etcd{i}", 1 + (i * 0.0001)))]
+        );
         Client = new SimHost(World, "client").Start("client");
         Clock = new SimClock(Client);
     }
@@ -71,9 +74,7 @@ internal sealed class EtcdRun
         try
         {
             var until = World.Time.Now + span;
-            while (World.Time.RunNext(until))
-            {
-            }
+            while (World.Time.RunNext(until)) { }
         }
         finally
         {
@@ -83,11 +84,20 @@ internal sealed class EtcdRun
 
     public Task Wait(TimeSpan span) => Task.Delay(span, Clock, Stop);
 
-    public EtcdDcs Start(string name, EtcdTiming? timing = null, JsonObject? section = null, SimProcess? process = null) =>
-        Start(name, out _, timing, section, process);
+    public EtcdDcs Start(
+        string name,
+        EtcdTiming? timing = null,
+        JsonObject? section = null,
+        SimProcess? process = null
+    ) => Start(name, out _, timing, section, process);
 
     public EtcdDcs Start(
-        string name, out EtcdConnection connection, EtcdTiming? timing = null, JsonObject? section = null, SimProcess? process = null)
+        string name,
+        out EtcdConnection connection,
+        EtcdTiming? timing = null,
+        JsonObject? section = null,
+        SimProcess? process = null
+    )
     {
         var caller = process ?? Client;
         var clock = new SimClock(caller);
@@ -95,19 +105,30 @@ internal sealed class EtcdRun
         section["hosts"] ??= string.Join(',', Etcd.Members.Select(member => $"{member.Name}:2379"));
         var options = EtcdOptions.Read(section, "batman", "service", name);
         connection = new(
-            options, timing ?? EtcdTiming.Default, clock, World.Stream($"client {name}").ToRandom(), NullLogger.Instance,
-            address => Etcd.Connect(caller, address));
+            options,
+            timing ?? EtcdTiming.Default,
+            clock,
+            World.Stream($"client {name}").ToRandom(),
+            NullLogger.Instance,
+            address => Etcd.Connect(caller, address)
+        );
         return EtcdDcs.Start(options, connection, clock, NullLogger.Instance);
     }
 
     /// <summary>One request past the product's client.</summary>
     public Task<GrpcReply<TResponse>> Call<TRequest, TResponse>(
-        GrpcMethod<TRequest, TResponse> method, TRequest request, int member, double seconds = 3, SimProcess? process = null)
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        int member,
+        double seconds = 3,
+        SimProcess? process = null
+    )
         where TRequest : class, IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
         Channel(member, process).UnaryAsync(method, request, new(TimeSpan.FromSeconds(seconds), null), Stop);
 
-    public IGrpcChannel Channel(int member, SimProcess? process = null) => Etcd.Connect(process ?? Client, Etcd.ClientUrl(member));
+    public IGrpcChannel Channel(int member, SimProcess? process = null) =>
+        Etcd.Connect(process ?? Client, Etcd.ClientUrl(member));
 
     public Task<GrpcReply<TxnResponse>> Put(string key, string value, int member, long lease = 0, double seconds = 3) =>
         Call(EtcdMethods.Txn, EtcdTransactions.Set(key, value, lease), member, seconds);

@@ -92,7 +92,7 @@ public sealed class A_watch_of_the_simulated_etcd
             }
 
             var events = new List<Event>();
-            for (var last = 0L; last < run.Etcd.Store.Revision;)
+            for (var last = 0L; last < run.Etcd.Store.Revision; )
             {
                 var response = (await stream.ReadAsync(EtcdRun.Stop)).Message!;
                 events.AddRange(response.Events);
@@ -194,8 +194,9 @@ public sealed class A_watch_of_the_simulated_etcd
         return stream;
     }
 
-    private static RequestOp Write(string key, int value) => new()
-    {
-        RequestPut = new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8($"{value}") },
-    };
+    private static RequestOp Write(string key, int value) =>
+        new()
+        {
+            RequestPut = new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8($"{value}") },
+        };
 }

@@ -11,5 +11,7 @@ internal static class Extent
     public static int Seeds { get; } = Of("HAAGENT_SIM_SEEDS", 1);
 
     private static int Of(string variable, int otherwise) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : otherwise;
+        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number)
+            ? number
+            : otherwise;
 }

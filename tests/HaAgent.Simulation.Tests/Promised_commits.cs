@@ -55,11 +55,17 @@ public class Promised_commits
     [InlineData(2, "n2", true)] // both confirm: one is enough
     [InlineData(2, "", false)]
     [InlineData(0, "", true)] // nothing was promised
-    public void Are_safe_only_when_who_was_seen_overlaps_with_all_who_could_have_confirmed(int confirmations, string seen, bool isSafe)
+    public void Are_safe_only_when_who_was_seen_overlaps_with_all_who_could_have_confirmed(
+        int confirmations,
+        string seen,
+        bool isSafe
+    )
     {
         _checker.Promoted(
-            "n2", new CommitQuorum(new HashSet<string> { "n2", "n3" }, confirmations),
-            seen.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToHashSet());
+            "n2",
+            new CommitQuorum(new HashSet<string> { "n2", "n3" }, confirmations),
+            seen.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToHashSet()
+        );
         Assert.Equal(isSafe, _violations.Found.Count == 0);
     }
 
@@ -70,7 +76,11 @@ public class Promised_commits
     [InlineData("a b x", false)] // x never confirmed anything: it does not count
     public void Of_a_quorum_need_more_than_the_rest_of_the_voters(string seen, bool isSafe)
     {
-        _checker.Promoted("a", new CommitQuorum(new HashSet<string> { "a", "b", "c", "d" }, 2), seen.Split(' ').ToHashSet());
+        _checker.Promoted(
+            "a",
+            new CommitQuorum(new HashSet<string> { "a", "b", "c", "d" }, 2),
+            seen.Split(' ').ToHashSet()
+        );
         Assert.Equal(isSafe, _violations.Found.Count == 0);
     }
 }

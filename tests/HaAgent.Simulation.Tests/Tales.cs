@@ -7,10 +7,18 @@ namespace HaAgent.Simulation.Tests;
 /// <summary>Folders of transcripts, and how they are played.</summary>
 internal static class Tales
 {
-    private static readonly ConcurrentDictionary<(string Folder, string Transcript), Lazy<IReadOnlyCollection<Deed>>> FirstPlays = new();
+    private static readonly ConcurrentDictionary<
+        (string Folder, string Transcript),
+        Lazy<IReadOnlyCollection<Deed>>
+    > FirstPlays = new();
 
     public static TheoryData<string> In(string folder) =>
-        [.. Directory.GetFiles(PathOf(folder), "*.txt").Select(file => Path.GetFileNameWithoutExtension(file)).Order(StringComparer.Ordinal)];
+        [
+            .. Directory
+                .GetFiles(PathOf(folder), "*.txt")
+                .Select(file => Path.GetFileNameWithoutExtension(file))
+                .Order(StringComparer.Ordinal),
+        ];
 
     /// <summary>Under several seeds: the same tale with other delays, other positions, another etcd leader.</summary>
     public static void Play(string folder, string transcript, int seeds)
@@ -23,7 +31,8 @@ internal static class Tales
     }
 
     /// <summary>What is decided in the tales of a folder, each under its first seed.</summary>
-    public static IEnumerable<Deed> DecidedIn(string folder) => In(folder).SelectMany(tale => FirstPlay(folder, tale.Data));
+    public static IEnumerable<Deed> DecidedIn(string folder) =>
+        In(folder).SelectMany(tale => FirstPlay(folder, tale.Data));
 
     /// <summary>Played once, whoever asks first: the test of the tale, or the one that collects the decisions of all.</summary>
     private static IReadOnlyCollection<Deed> FirstPlay(string folder, string transcript) =>
@@ -35,7 +44,9 @@ internal static class Tales
         var player = PlayerOf(folder, transcript, seed);
         if (Failure(player) is { } failure)
         {
-            Assert.Fail($"{transcript}, seed {seed}: {failure}\n{string.Join('\n', Journal(folder, transcript, seed).TakeLast(60))}");
+            Assert.Fail(
+                $"{transcript}, seed {seed}: {failure}\n{string.Join('\n', Journal(folder, transcript, seed).TakeLast(60))}"
+            );
         }
 
         return [.. player.Decided];

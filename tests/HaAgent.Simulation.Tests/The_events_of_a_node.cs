@@ -20,11 +20,11 @@ public class The_events_of_a_node
         {
             var lives = new Dictionary<SimAgent, (List<NodeEvent> Events, NodeState Last)>();
             Outcome.Of(1 + (ulong)i, history => history.Cluster.Happened += (agent, happened, after) =>
-            {
-                var events = lives.TryGetValue(agent, out var life) ? life.Events : [];
-                events.Add(happened);
-                lives[agent] = (events, after);
-            });
+                {
+                    var events = lives.TryGetValue(agent, out var life) ? life.Events : [];
+                    events.Add(happened);
+                    lives[agent] = (events, after);
+                });
             foreach (var (events, last) in lives.Values)
             {
                 Interlocked.Increment(ref agents);

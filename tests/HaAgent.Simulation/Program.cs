@@ -28,7 +28,10 @@ internal static class Program
 
         if (args is ["--transcript", var file, ..])
         {
-            return Tell(file, args.Length > 2 && ulong.TryParse(args[2], CultureInfo.InvariantCulture, out var number) ? number : 1);
+            return Tell(
+                file,
+                args.Length > 2 && ulong.TryParse(args[2], CultureInfo.InvariantCulture, out var number) ? number : 1
+            );
         }
 
         if (args.Length == 0 || !long.TryParse(args[0], CultureInfo.InvariantCulture, out var count) || count < 1)
@@ -39,8 +42,12 @@ internal static class Program
 
         var campaign = new Campaign();
         campaign.Run(
-            Value(args, "--from") ?? 1, count, (int)(Value(args, "--threads") ?? (ulong)Environment.ProcessorCount), args.Contains("--first"),
-            Text(args, "--laws")?.Split(','));
+            Value(args, "--from") ?? 1,
+            count,
+            (int)(Value(args, "--threads") ?? (ulong)Environment.ProcessorCount),
+            args.Contains("--first"),
+            Text(args, "--laws")?.Split(',')
+        );
         if (Text(args, "--trace") is { } traceFile)
         {
             File.WriteAllLines(traceFile, campaign.Traces.Select(trace => $"{trace.Key} {trace.Value}"));
@@ -54,7 +61,9 @@ internal static class Program
 
         if (campaign.Failed.Count > 3)
         {
-            Console.WriteLine($"and {campaign.Failed.Count - 3} more: seeds {string.Join(" ", campaign.Failed.Skip(3).Take(50).Select(failed => failed.Seed))}");
+            Console.WriteLine(
+                $"and {campaign.Failed.Count - 3} more: seeds {string.Join(" ", campaign.Failed.Skip(3).Take(50).Select(failed => failed.Seed))}"
+            );
         }
 
         var covered = args.Contains("--no-coverage") || CoverageRules.Check(campaign, Console.Out);
@@ -77,7 +86,15 @@ internal static class Program
 
     private static int Replay(ulong seed, bool quiet)
     {
-        using var stuck = new Timer(_ => Console.Error.WriteLine(_shown is { } shown ? $"at {shown.World.Time.Now}, {shown.World.Time.Happened} events" : ""), null, 5000, 5000);
+        using var stuck = new Timer(
+            _ =>
+                Console.Error.WriteLine(
+                    _shown is { } shown ? $"at {shown.World.Time.Now}, {shown.World.Time.Happened} events" : ""
+                ),
+            null,
+            5000,
+            5000
+        );
         var (outcome, history) = Outcome.Of(seed, prepared =>
         {
             _shown = prepared;
@@ -90,7 +107,9 @@ internal static class Program
             Console.WriteLine($"VIOLATION {violation}");
         }
 
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"journal {outcome.Hash:x16}, {outcome.Events} events"));
+        Console.WriteLine(
+            string.Create(CultureInfo.InvariantCulture, $"journal {outcome.Hash:x16}, {outcome.Events} events")
+        );
         return outcome.Violations.Count == 0 ? 0 : 1;
     }
 

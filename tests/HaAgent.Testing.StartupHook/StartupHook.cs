@@ -28,9 +28,10 @@ internal static class StartupHook
     private static void Listen(string pipe)
     {
         using var words = new StreamReader(new FileStream(pipe, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-        var count = words.ReadLine() is var word && word == "all"
-            ? LimitPool() + More
-            : int.Parse(word!, CultureInfo.InvariantCulture); // the test opens the pipe to write a word
+        var count =
+            words.ReadLine() is var word && word == "all"
+                ? LimitPool() + More
+                : int.Parse(word!, CultureInfo.InvariantCulture); // the test opens the pipe to write a word
         for (var i = 0; i < count; i++)
         {
             ThreadPool.UnsafeQueueUserWorkItem(static _ => Hold(), null);

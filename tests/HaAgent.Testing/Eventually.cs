@@ -20,7 +20,11 @@ public static class Eventually
     /// <returns>How long it took.</returns>
     /// <exception cref="TimeoutException">It did not hold within <paramref name="within"/>.</exception>
     public static async Task<TimeSpan> HoldsAsync(
-        string what, TimeSpan within, Func<Task<bool>> condition, CancellationToken stop = default)
+        string what,
+        TimeSpan within,
+        Func<Task<bool>> condition,
+        CancellationToken stop = default
+    )
     {
         var started = Clock.GetTimestamp();
         await YieldsAsync<object>(what, within, async () => await condition() ? Fulfilled : null, stop);
@@ -28,13 +32,21 @@ public static class Eventually
     }
 
     /// <inheritdoc cref="HoldsAsync(string, TimeSpan, Func{Task{bool}}, CancellationToken)"/>
-    public static Task<TimeSpan> HoldsAsync(string what, TimeSpan within, Func<bool> condition, CancellationToken stop = default) =>
-        HoldsAsync(what, within, () => Task.FromResult(condition()), stop);
+    public static Task<TimeSpan> HoldsAsync(
+        string what,
+        TimeSpan within,
+        Func<bool> condition,
+        CancellationToken stop = default
+    ) => HoldsAsync(what, within, () => Task.FromResult(condition()), stop);
 
     /// <summary>Waits until <paramref name="attempt"/> returns something, and returns that.</summary>
     /// <exception cref="TimeoutException">It returned nothing within <paramref name="within"/>.</exception>
     public static async Task<T> YieldsAsync<T>(
-        string what, TimeSpan within, Func<Task<T?>> attempt, CancellationToken stop = default)
+        string what,
+        TimeSpan within,
+        Func<Task<T?>> attempt,
+        CancellationToken stop = default
+    )
         where T : class
     {
         var started = Clock.GetTimestamp();
@@ -71,7 +83,11 @@ public static class Eventually
     /// <summary>Watches that <paramref name="condition"/> holds the whole time, for what must <em>not</em> happen.</summary>
     /// <exception cref="InvalidOperationException">It did not hold at some moment.</exception>
     public static async Task KeepsHoldingAsync(
-        string what, TimeSpan during, Func<Task<bool>> condition, CancellationToken stop = default)
+        string what,
+        TimeSpan during,
+        Func<Task<bool>> condition,
+        CancellationToken stop = default
+    )
     {
         var started = Clock.GetTimestamp();
         while (Clock.GetElapsedTime(started) is var elapsed && elapsed < during)
@@ -91,10 +107,17 @@ public static class Eventually
             $"{after.TotalSeconds:0.#} s have passed",
             after + TimeSpan.FromSeconds(5),
             () => Clock.GetElapsedTime(timestamp) >= after,
-            stop);
+            stop
+        );
 
     private static readonly object Fulfilled = new();
 
     private static bool IsNotThereYet(Exception e) =>
-        e is NpgsqlException or HttpRequestException or SocketException or IOException or TimeoutException or TaskCanceledException;
+        e
+            is NpgsqlException
+                or HttpRequestException
+                or SocketException
+                or IOException
+                or TimeoutException
+                or TaskCanceledException;
 }

@@ -13,17 +13,25 @@ public sealed record HttpLoad(string Rate, string Median, string Within, string 
 {
     public static async Task<HttpLoad> RunAsync(string url, int connections = 8, int seconds = 4)
     {
-        var (clients, length) = (connections.ToString(CultureInfo.InvariantCulture), seconds.ToString(CultureInfo.InvariantCulture));
-        var result = (await Command.RunAsync(
-            InstalledPrograms.Wrk,
-            ["--threads", "1", "--connections", clients, "--duration", $"{length}s", "--latency", url],
-            TimeSpan.FromSeconds(60))).OrThrow();
+        var (clients, length) = (
+            connections.ToString(CultureInfo.InvariantCulture),
+            seconds.ToString(CultureInfo.InvariantCulture)
+        );
+        var result = (
+            await Command.RunAsync(
+                InstalledPrograms.Wrk,
+                ["--threads", "1", "--connections", clients, "--duration", $"{length}s", "--latency", url],
+                TimeSpan.FromSeconds(60)
+            )
+        ).OrThrow();
         var lines = result.Out.Split('\n').Select(line => line.Trim()).ToArray();
         return new HttpLoad(Of("Requests/sec:"), Of("50%"), Of("99%"), string.Join("; ", lines.Where(IsTrouble)));
 
-        string Of(string title) => lines.Single(line => line.StartsWith(title, StringComparison.Ordinal))[title.Length..].Trim();
+        string Of(string title) =>
+            lines.Single(line => line.StartsWith(title, StringComparison.Ordinal))[title.Length..].Trim();
 
         static bool IsTrouble(string line) =>
-            line.StartsWith("Socket errors:", StringComparison.Ordinal) || line.StartsWith("Non-2xx or 3xx responses:", StringComparison.Ordinal);
+            line.StartsWith("Socket errors:", StringComparison.Ordinal)
+            || line.StartsWith("Non-2xx or 3xx responses:", StringComparison.Ordinal);
     }
 }

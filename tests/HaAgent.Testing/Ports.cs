@@ -15,8 +15,10 @@ public static class Ports
     private static readonly int First = Environment.UserName == "root" ? 20000 : 26000;
     private static readonly int Last = First + 5999;
 
-    private static readonly string LeaseFolder =
-        Path.Combine(Path.GetTempPath(), $"haagent-ports-{Environment.UserName}");
+    private static readonly string LeaseFolder = Path.Combine(
+        Path.GetTempPath(),
+        $"haagent-ports-{Environment.UserName}"
+    );
 
     private static readonly Lock Gate = new();
     private static readonly Dictionary<int, FileStream> Leases = [];

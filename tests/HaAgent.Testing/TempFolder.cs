@@ -9,8 +9,14 @@ namespace HaAgent.Testing;
 /// </remarks>
 public sealed class TempFolder : IDisposable
 {
-    private const UnixFileMode OwnerWritesAllRead = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+    private const UnixFileMode OwnerWritesAllRead =
+        UnixFileMode.UserRead
+        | UnixFileMode.UserWrite
+        | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead
+        | UnixFileMode.GroupExecute
+        | UnixFileMode.OtherRead
+        | UnixFileMode.OtherExecute;
 
     private TempFolder(string path) => Path = path;
 
@@ -18,9 +24,10 @@ public sealed class TempFolder : IDisposable
     public string Path { get; }
 
     /// <summary>Where all folders of this run are: the one named by the caller, or the system's own for temporary files.</summary>
-    public static string Root => Environment.GetEnvironmentVariable("HAAGENT_TEST_ROOT") is { Length: > 0 } root
-        ? root
-        : System.IO.Path.GetTempPath();
+    public static string Root =>
+        Environment.GetEnvironmentVariable("HAAGENT_TEST_ROOT") is { Length: > 0 } root
+            ? root
+            : System.IO.Path.GetTempPath();
 
     /// <param name="label">A few letters that tell what it is for.</param>
     /// <param name="withSpace">Its path contains a space and a quote, as an operator's may.</param>

@@ -11,30 +11,107 @@ internal static class HostileYaml
 
     private static readonly string[] Scalars =
     [
-        "null", "''", "' '", "true", "off", "0", "-1", "1", "0640", "65536", "2147483648", "-9223372036854775808",
-        "99999999999999999999999999", "1.0e+308", "1.0e+999", ".nan", "-.inf", "0x", "1:59:59", "9999-12-31", "'60s'",
-        "'1e400'", "'0xffffffffffffffff'", "x", "https", "require", "required", "json", "initdb", "/", "'..'", "'~/'",
-        "/dev/zero", "/proc/self/mem", "\"a\\0b\"", "\"a\\nb\"", "\"\\ud800\"", "\"\\U0001F418\"", "\"\\uffff\"",
-        "\"'\"", "'%('", "'%(x)999s'", "'#FIXME'", "'a.b'", "'\\'", "!!binary ////", "!!int x", "*x",
-        new string('x', 300), new string('9', 400), "/" + new string('y', 5000),
+        "null",
+        "''",
+        "' '",
+        "true",
+        "off",
+        "0",
+        "-1",
+        "1",
+        "0640",
+        "65536",
+        "2147483648",
+        "-9223372036854775808",
+        "99999999999999999999999999",
+        "1.0e+308",
+        "1.0e+999",
+        ".nan",
+        "-.inf",
+        "0x",
+        "1:59:59",
+        "9999-12-31",
+        "'60s'",
+        "'1e400'",
+        "'0xffffffffffffffff'",
+        "x",
+        "https",
+        "require",
+        "required",
+        "json",
+        "initdb",
+        "/",
+        "'..'",
+        "'~/'",
+        "/dev/zero",
+        "/proc/self/mem",
+        "\"a\\0b\"",
+        "\"a\\nb\"",
+        "\"\\ud800\"",
+        "\"\\U0001F418\"",
+        "\"\\uffff\"",
+        "\"'\"",
+        "'%('",
+        "'%(x)999s'",
+        "'#FIXME'",
+        "'a.b'",
+        "'\\'",
+        "!!binary ////",
+        "!!int x",
+        "*x",
+        new string('x', 300),
+        new string('9', 400),
+        "/" + new string('y', 5000),
     ];
 
     /// <summary>None of them needs a name server: a test must not depend on one.</summary>
     private static readonly string[] Addresses =
     [
-        "null", "''", "':'", "','", "'[]'", "'[::1'", "'::1'", "'127.0.0.1:0'", "'127.0.0.1:65536'", "'127.0.0.1:-1'",
-        "'127.0.0.1:1,'", "'[::1%a b]:1'", "'[fe80::1%99999999999]:1'", "'*,::1:1'", "'*:1'", "'256.1.1.1:x'", "0",
-        "'http://'", "'http://[:x'", "'https://127.0.0.1:99999'", "'http:\\\\127.0.0.1'", "'https://127.0.0.1:1'",
-        $"'ftp://u:{Secret}@127.0.0.1:x'", $"'http://u:{Secret}%zz@127.0.0.1:1/%'", "\"127.0.0.1\\0:1\"",
+        "null",
+        "''",
+        "':'",
+        "','",
+        "'[]'",
+        "'[::1'",
+        "'::1'",
+        "'127.0.0.1:0'",
+        "'127.0.0.1:65536'",
+        "'127.0.0.1:-1'",
+        "'127.0.0.1:1,'",
+        "'[::1%a b]:1'",
+        "'[fe80::1%99999999999]:1'",
+        "'*,::1:1'",
+        "'*:1'",
+        "'256.1.1.1:x'",
+        "0",
+        "'http://'",
+        "'http://[:x'",
+        "'https://127.0.0.1:99999'",
+        "'http:\\\\127.0.0.1'",
+        "'https://127.0.0.1:1'",
+        $"'ftp://u:{Secret}@127.0.0.1:x'",
+        $"'http://u:{Secret}%zz@127.0.0.1:1/%'",
+        "\"127.0.0.1\\0:1\"",
         $"'{new string('h', 300)}:1'",
     ];
 
     private static readonly string[] AddressKeys =
-        ["listen", "connect_address", "proxy_address", "host", "hosts", "url", "proxy", "allowlist"];
+    [
+        "listen",
+        "connect_address",
+        "proxy_address",
+        "host",
+        "hosts",
+        "url",
+        "proxy",
+        "allowlist",
+    ];
 
     private static readonly string[] ClientSettings =
     [
-        "scope", "namespace", "citus",
+        "scope",
+        "namespace",
+        "citus",
         .. Below("etcd3", "host hosts port url proxy srv srv_suffix protocol cacert cert key username password"),
         .. Below("etcd3", "password_file password_credential use_proxies hots"),
         .. Below("ctl", "insecure cacert certfile keyfile keyfile_password keyfile_password_file auth"),
@@ -45,7 +122,11 @@ internal static class HostileYaml
 
     private static readonly string[] AgentSettings =
     [
-        .. ClientSettings, "name", "thread_pool_size", "etcd", "zookeeper.exhibitor",
+        .. ClientSettings,
+        "name",
+        "thread_pool_size",
+        "etcd",
+        "zookeeper.exhibitor",
         .. Below("restapi", "connect_address keyfile ciphers verify_client allowlist allowlist_include_members"),
         .. Below("restapi", "http_extra_headers.X-A request_queue_size server_tokens"),
         .. Below("log", "type level format dateformat dir mode file_size file_num max_queue_size loggers.a"),
@@ -118,6 +199,7 @@ internal static class HostileYaml
             (1, scalar.Select(item => $"[{{a: {item}}}, [], null]")),
             (1, scalar.Select(item => $"{{a: {item}}}")),
             (1, Gen.OneOf("{}", "[]", $"[{{password: {Secret}}}]", $"{{password:{Secret}}}")),
-            (1, Gen.Int[50, 70].Select(depth => new string('[', depth) + new string(']', depth))));
+            (1, Gen.Int[50, 70].Select(depth => new string('[', depth) + new string(']', depth)))
+        );
     }
 }

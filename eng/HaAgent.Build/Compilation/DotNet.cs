@@ -22,19 +22,29 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
     }
 
     /// <summary>Compiles a project to a native executable in <paramref name="output"/>.</summary>
-    public Task PublishNativeAsync(string project, string output, CancellationToken cancellation) => CompileAsync(
-        [
-            "publish", project, "--runtime", "linux-x64", "--self-contained", "--output", output,
-
-            // Separate intermediate files, so that this build and the ordinary one do not invalidate each other.
-            "--artifacts-path", Path.Join(Paths.Artifacts, "native"),
-
-            // The committed lock files do not list the native compiler.
-            "-p:NuGetLockFilePath=obj/publish.lock.json",
-            "-p:PublishAot=true", "-p:IlcTreatWarningsAsErrors=false", "-p:DebugType=none",
-            "-p:StaticWebAssetsEnabled=false", "-p:RunAnalyzers=false",
-        ],
-        cancellation);
+    public Task PublishNativeAsync(string project, string output, CancellationToken cancellation) =>
+        CompileAsync(
+            [
+                "publish",
+                project,
+                "--runtime",
+                "linux-x64",
+                "--self-contained",
+                "--output",
+                output,
+                // Separate intermediate files, so that this build and the ordinary one do not invalidate each other.
+                "--artifacts-path",
+                Path.Join(Paths.Artifacts, "native"),
+                // The committed lock files do not list the native compiler.
+                "-p:NuGetLockFilePath=obj/publish.lock.json",
+                "-p:PublishAot=true",
+                "-p:IlcTreatWarningsAsErrors=false",
+                "-p:DebugType=none",
+                "-p:StaticWebAssetsEnabled=false",
+                "-p:RunAnalyzers=false",
+            ],
+            cancellation
+        );
 
     /// <summary>Runs an MSBuild-based command in the Release configuration.</summary>
     /// <exception cref="BuildException">The command failed or printed a warning.</exception>
@@ -42,8 +52,14 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
     {
         string[] options =
         [
-            "--configuration", "Release", "--verbosity", "quiet", "-terminalLogger:off", "-nodeReuse:false",
-            "-p:UseSharedCompilation=true", $"-p:SharedCompilationId={_compilerId}",
+            "--configuration",
+            "Release",
+            "--verbosity",
+            "quiet",
+            "-terminalLogger:off",
+            "-nodeReuse:false",
+            "-p:UseSharedCompilation=true",
+            $"-p:SharedCompilationId={_compilerId}",
         ];
         var output = await RunAsync([.. arguments, .. options], cancellation);
         var warnings = output.Split('\n').Where(IsUnexpectedWarning).Distinct().ToList();
@@ -58,7 +74,8 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
     public Task<string> RunAsync(IReadOnlyList<string> arguments, CancellationToken cancellation) =>
         _scope.RunQuietlyAsync(
             new Invocation("dotnet", arguments) { IdlePriority = idlePriority, Timeout = TimeSpan.FromMinutes(30) },
-            cancellation);
+            cancellation
+        );
 
     public async ValueTask DisposeAsync()
     {

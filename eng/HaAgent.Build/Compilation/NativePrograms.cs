@@ -54,7 +54,8 @@ internal static class NativePrograms
     private static string HashSources()
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var inputs = Paths.SourceFiles("src", "eng/HaAgent.Build/Compilation")
+        var inputs = Paths
+            .SourceFiles("src", "eng/HaAgent.Build/Compilation")
             .Concat(Paths.BuildSettings)
             .Append(Path.Join(Paths.Root, "eng/Version.props"));
         foreach (var file in inputs)

@@ -103,8 +103,10 @@ internal sealed class ProcessScope : IAsyncDisposable
         // A test that was killed may have left a volume mounted.
         foreach (var mount in Mount.ReadAll().Where(mount => IsInDirectory(mount.Path)))
         {
-            await Cli.Wrap("umount").WithArguments(["--lazy", mount.Path])
-                .WithValidation(CommandResultValidation.None).ExecuteAsync();
+            await Cli.Wrap("umount")
+                .WithArguments(["--lazy", mount.Path])
+                .WithValidation(CommandResultValidation.None)
+                .ExecuteAsync();
         }
 
         if (string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HAAGENT_TEST_KEEP")))
@@ -133,11 +135,14 @@ internal sealed class ProcessScope : IAsyncDisposable
 
     // PostgreSQL is found by its working directory: it runs with a clean environment and overwrites it with its title.
     private List<int> FindProcesses() =>
-    [
-        .. ProcessTable.Ids().Where(id =>
-            ProcessTable.Environment(id).Contains($"{MarkerVariable}={_id}")
-            || IsInDirectory(ProcessTable.WorkingDirectory(id))),
-    ];
+        [
+            .. ProcessTable
+                .Ids()
+                .Where(id =>
+                    ProcessTable.Environment(id).Contains($"{MarkerVariable}={_id}")
+                    || IsInDirectory(ProcessTable.WorkingDirectory(id))
+                ),
+        ];
 
     private bool IsInDirectory(string path) => $"{path}/".StartsWith($"{Directory}/", StringComparison.Ordinal);
 

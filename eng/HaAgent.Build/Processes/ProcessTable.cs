@@ -9,10 +9,12 @@ internal static class ProcessTable
     private const int SigKill = 9;
     private const int SigTerm = 15;
 
-    public static IEnumerable<int> Ids() => Directory.EnumerateDirectories("/proc")
-        .Select(path => Path.GetFileName(path))
-        .Where(name => name.All(char.IsAsciiDigit))
-        .Select(name => int.Parse(name, CultureInfo.InvariantCulture));
+    public static IEnumerable<int> Ids() =>
+        Directory
+            .EnumerateDirectories("/proc")
+            .Select(path => Path.GetFileName(path))
+            .Where(name => name.All(char.IsAsciiDigit))
+            .Select(name => int.Parse(name, CultureInfo.InvariantCulture));
 
     /// <summary>The initial environment, as <c>NAME=value</c> strings.</summary>
     public static string[] Environment(int id) => Read(() => File.ReadAllText($"/proc/{id}/environ")).Split('\0');

@@ -23,8 +23,14 @@ internal static class NewestEtcd
         await File.WriteAllTextAsync(Path.Join(root, "sources.list"), Source, cancellation);
         string[] options =
         [
-            "-o", $"Dir::Etc::SourceList={root}/sources.list", "-o", "Dir::Etc::SourceParts=-",
-            "-o", $"Dir::State={root}/state", "-o", $"Dir::Cache={root}/cache",
+            "-o",
+            $"Dir::Etc::SourceList={root}/sources.list",
+            "-o",
+            "Dir::Etc::SourceParts=-",
+            "-o",
+            $"Dir::State={root}/state",
+            "-o",
+            $"Dir::Cache={root}/cache",
         ];
 
         await RunAsync("apt-get", ["update", .. options]);
@@ -39,8 +45,10 @@ internal static class NewestEtcd
         var version = await RunAsync(Path.Join(programs, "etcd"), ["--version"]);
         return new ServerInstallation($"etcd-{version.Split('\n')[0].Split(' ')[^1]}", programs);
 
-        Task<string> RunAsync(string program, string[] arguments) => scope.RunQuietlyAsync(
-            new Invocation(program, arguments) { WorkingDirectory = root, Timeout = TimeSpan.FromMinutes(5) },
-            cancellation);
+        Task<string> RunAsync(string program, string[] arguments) =>
+            scope.RunQuietlyAsync(
+                new Invocation(program, arguments) { WorkingDirectory = root, Timeout = TimeSpan.FromMinutes(5) },
+                cancellation
+            );
     }
 }

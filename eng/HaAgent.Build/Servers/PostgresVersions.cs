@@ -38,17 +38,29 @@ internal static class PostgresVersions
         if (!path.Split(':').Any(directory => File.Exists(Path.Join(directory, "micromamba"))))
         {
             throw new BuildException(
-                $"PostgreSQL {major} is not installed. Install postgresql-{major}, or micromamba to download it.");
+                $"PostgreSQL {major} is not installed. Install postgresql-{major}, or micromamba to download it."
+            );
         }
 
         Paths.DeleteDirectory(prefix);
         string[] arguments =
         [
-            "create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge",
-            "--root-prefix", Path.Join(Downloads, "packages"), "--prefix", prefix, $"postgresql={major}",
+            "create",
+            "--yes",
+            "--quiet",
+            "--override-channels",
+            "--channel",
+            "conda-forge",
+            "--root-prefix",
+            Path.Join(Downloads, "packages"),
+            "--prefix",
+            prefix,
+            $"postgresql={major}",
         ];
         await using var scope = new ProcessScope();
         await scope.RunQuietlyAsync(
-            new Invocation("micromamba", arguments) { Timeout = TimeSpan.FromMinutes(10) }, cancellation);
+            new Invocation("micromamba", arguments) { Timeout = TimeSpan.FromMinutes(10) },
+            cancellation
+        );
     }
 }

@@ -21,5 +21,8 @@ internal static class SoakSuites
         Only("Rejoins.").WithArguments("-explicit", "only").WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
 
     private static TestSuite Only(string name) =>
-        Suites.NativeEndToEnd.WithArguments("-method", $"*{name}*") with { Timeout = TimeSpan.FromHours(3) };
+        Suites.NativeEndToEnd.WithArguments("-method", $"*{name}*") with
+        {
+            Timeout = TimeSpan.FromHours(3),
+        };
 }

@@ -30,45 +30,60 @@ internal static class Suites
     public static TestSuite EndToEnd { get; } = new("HaAgent.EndToEnd.Tests") { InMemory = true };
 
     /// <summary>Runs the programs as they are deployed: compiled to native code, with their data on a disk.</summary>
-    public static TestSuite NativeEndToEnd { get; } = new(EndToEnd.Project)
-    {
-        Environment = NativePrograms.Environment,
-        PrintsMeasurements = true,
-        Timeout = TimeSpan.FromHours(1),
-    };
+    public static TestSuite NativeEndToEnd { get; } =
+        new(EndToEnd.Project)
+        {
+            Environment = NativePrograms.Environment,
+            PrintsMeasurements = true,
+            Timeout = TimeSpan.FromHours(1),
+        };
 
     /// <summary>The tests that depend on the etcd version: the DCS contract, TLS, users and leases.</summary>
-    public static TestSuite EtcdCompatibility { get; } = Dcs.WithArguments(
-        "-method", "*.Tests.Etcd.*",
-        "-method", "*.The_connection_to_etcd.*",
-        "-method", "*.Let_a_renewal_succeed_within_the_lease_*");
+    public static TestSuite EtcdCompatibility { get; } =
+        Dcs.WithArguments(
+            "-method",
+            "*.Tests.Etcd.*",
+            "-method",
+            "*.The_connection_to_etcd.*",
+            "-method",
+            "*.Let_a_renewal_succeed_within_the_lease_*"
+        );
 
     /// <summary>The end-to-end tests that depend on the PostgreSQL version.</summary>
-    public static TestSuite PostgresCompatibility { get; } = NativeEndToEnd.WithArguments(
-        "-class", "*.A_diverged_primary",
-        "-class", "*.A_subscription",
-        "-class", "*.Replication_slots",
-        "-class", "*.Standby_clusters",
-        "-class", "*.Starting_a_cluster");
+    public static TestSuite PostgresCompatibility { get; } =
+        NativeEndToEnd.WithArguments(
+            "-class",
+            "*.A_diverged_primary",
+            "-class",
+            "*.A_subscription",
+            "-class",
+            "*.Replication_slots",
+            "-class",
+            "*.Standby_clusters",
+            "-class",
+            "*.Starting_a_cluster"
+        );
 
     /// <summary>100 random histories, and each scripted scenario with one seed.</summary>
-    public static TestSuite Simulation { get; } = new TestSuite("HaAgent.Simulation.Tests")
-    {
-        Timeout = TimeSpan.FromHours(1),
-    }.WithVariable("DOTNET_GCgen0size", "4000000"); // 64 MB: the simulator allocates at a high rate
+    public static TestSuite Simulation { get; } =
+        new TestSuite("HaAgent.Simulation.Tests") { Timeout = TimeSpan.FromHours(1) }.WithVariable(
+            "DOTNET_GCgen0size",
+            "4000000"
+        ); // 64 MB: the simulator allocates at a high rate
 
     public static TestSuite ShortSimulation { get; } = Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "3");
 
-    public static TestSuite FullSimulation { get; } = Simulation
-        .WithVariable("HAAGENT_SIM_HISTORIES", "1000")
-        .WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
+    public static TestSuite FullSimulation { get; } =
+        Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "1000").WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
 
     /// <summary>Runs each fuzz property of a suite with 4,000 inputs in place of 150.</summary>
     public static TestSuite WithFullFuzzing(TestSuite suite) => suite.WithVariable("HAAGENT_FUZZ_INPUTS", "4000");
 
     /// <summary>Selects the quick tier: end-to-end tests marked [Quick], and other tests not marked [Slow].</summary>
-    public static IEnumerable<TestSuite> QuickTier(params IEnumerable<TestSuite> suites) => suites.Select(suite =>
-        suite.Project == EndToEnd.Project
-            ? suite.WithArguments("-trait", "Tier=Quick")
-            : suite.WithArguments("-trait-", "Tier=Slow"));
+    public static IEnumerable<TestSuite> QuickTier(params IEnumerable<TestSuite> suites) =>
+        suites.Select(suite =>
+            suite.Project == EndToEnd.Project
+                ? suite.WithArguments("-trait", "Tier=Quick")
+                : suite.WithArguments("-trait-", "Tier=Slow")
+        );
 }

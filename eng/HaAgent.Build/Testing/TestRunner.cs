@@ -11,7 +11,10 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
     // By default the runtime postpones optimization for as long as new methods are being compiled, which in a test run
     // is always. With these settings it optimizes a method as soon as that has been called 0x400 times.
     private static readonly ImmutableDictionary<string, string> RuntimeSettings =
-        [new("DOTNET_TC_CallCountingDelayMs", "0"), new("DOTNET_TC_CallCountThreshold", "400")];
+    [
+        new("DOTNET_TC_CallCountingDelayMs", "0"),
+        new("DOTNET_TC_CallCountThreshold", "400"),
+    ];
 
     /// <summary>Runs the suites in parallel.</summary>
     /// <exception cref="BuildException">None of the suites has a test that matches its filter.</exception>

@@ -30,18 +30,27 @@ internal sealed record TestSuite(string Project)
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
 
     public TestSuite WithArguments(params IEnumerable<string> arguments) =>
-        this with { Arguments = Arguments.AddRange(arguments) };
+        this with
+        {
+            Arguments = Arguments.AddRange(arguments),
+        };
 
     public TestSuite WithVariable(string name, string value) =>
-        this with { Environment = Environment.SetItem(name, value) };
+        this with
+        {
+            Environment = Environment.SetItem(name, value),
+        };
 
     /// <summary>Puts a server's executables at the front of <c>PATH</c>, and adds its name to the suite's.</summary>
-    public TestSuite WithServer(ServerInstallation server) => this with
-    {
-        Name = $"{Name}-{server.Name}",
-        Environment = Environment.SetItem(
-            "PATH", $"{server.BinDirectory}:{System.Environment.GetEnvironmentVariable("PATH")}"),
-    };
+    public TestSuite WithServer(ServerInstallation server) =>
+        this with
+        {
+            Name = $"{Name}-{server.Name}",
+            Environment = Environment.SetItem(
+                "PATH",
+                $"{server.BinDirectory}:{System.Environment.GetEnvironmentVariable("PATH")}"
+            ),
+        };
 
     public TestSuite WithPostgres(ServerInstallation postgres) =>
         WithServer(postgres).WithVariable("HAAGENT_TEST_PG_BIN", postgres.BinDirectory);

@@ -13,7 +13,7 @@ internal sealed class TestSummary(TextWriter output)
     /// <summary>Records the outcomes of a suite, and prints its totals and the names of its failed tests.</summary>
     public void Add(string suite, IReadOnlyList<TestOutcome> outcomes, TimeSpan duration)
     {
-        var totals = $"{suite,-38} {Totals(outcomes),36} {duration.TotalSeconds,7:0.0} s";
+        var totals = $"{suite, -38} {Totals(outcomes), 36} {duration.TotalSeconds, 7:0.0} s";
         var failures = With(Verdict.Failed, outcomes).Select(failure => $"  FAILED {failure.Name}");
         output.WriteLine(string.Join('\n', failures.Prepend(totals)));
         foreach (var outcome in outcomes)
@@ -31,10 +31,9 @@ internal sealed class TestSummary(TextWriter output)
         var slowest = _outcomes.Where(test => test.Duration > TimeSpan.Zero).OrderByDescending(test => test.Duration);
         PrintSection(
             "Slowest tests:",
-            slowest.Take(SlowestCount).Select(test => $"{test.Duration.TotalSeconds,6:0.0} s  {test.Name}"));
-        PrintSection(
-            "Skipped:",
-            With(Verdict.Skipped, _outcomes).GroupBy(test => test.Details).Select(DescribeSkips));
+            slowest.Take(SlowestCount).Select(test => $"{test.Duration.TotalSeconds, 6:0.0} s  {test.Name}")
+        );
+        PrintSection("Skipped:", With(Verdict.Skipped, _outcomes).GroupBy(test => test.Details).Select(DescribeSkips));
         var failures = With(Verdict.Failed, _outcomes).ToList();
         PrintSection("Failed:", failures.Select(DescribeFailure));
 

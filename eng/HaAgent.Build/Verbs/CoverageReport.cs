@@ -7,7 +7,8 @@ namespace HaAgent.Build.Verbs;
 /// <remarks>The end-to-end tests are not measured, because they run the product in separate processes.</remarks>
 internal static class CoverageReport
 {
-    private const string Collector = "XPlat Code Coverage;SingleHit=true;IncludeTestAssembly=false;"
+    private const string Collector =
+        "XPlat Code Coverage;SingleHit=true;IncludeTestAssembly=false;"
         + "Include=[HaAgent.Configuration]*,[HaAgent.Core]*,[HaAgent.Dcs]*,[HaAgent.Guard]*,[HaAgent.Postgres]*,"
         + "[haagent]*,[haagentctl]*;ExcludeByFile=**/obj/**";
 
@@ -24,8 +25,19 @@ internal static class CoverageReport
         var results = Path.Join(scope.Directory, "results");
         string[] test =
         [
-            "test", Paths.Solution, "--configuration", "Release", "--no-build", "-terminalLogger:off", "-maxCpuCount:1",
-            "--filter", "Category!=EndToEnd&Tier!=Slow", "--collect", Collector, "--results-directory", results,
+            "test",
+            Paths.Solution,
+            "--configuration",
+            "Release",
+            "--no-build",
+            "-terminalLogger:off",
+            "-maxCpuCount:1",
+            "--filter",
+            "Category!=EndToEnd&Tier!=Slow",
+            "--collect",
+            Collector,
+            "--results-directory",
+            results,
         ];
 
         // Instrumented code simulates slowly, so only a few random histories are run.
@@ -34,8 +46,11 @@ internal static class CoverageReport
 
         string[] generate =
         [
-            "reportgenerator", $"-reports:{results}/*/coverage.cobertura.xml", $"-targetdir:{report}",
-            "-reporttypes:Html;Cobertura;TextSummary", "-title:HaAgent",
+            "reportgenerator",
+            $"-reports:{results}/*/coverage.cobertura.xml",
+            $"-targetdir:{report}",
+            "-reporttypes:Html;Cobertura;TextSummary",
+            "-title:HaAgent",
         ];
         await dotnet.RunAsync(generate, cancellation);
 

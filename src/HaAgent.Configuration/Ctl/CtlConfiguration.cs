@@ -50,7 +50,10 @@ public sealed class CtlConfiguration
     /// <param name="dcsUrl">The value of <c>-d</c> or <c>DCS_URL</c>; null when absent.</param>
     /// <exception cref="ConfigurationException">A named file that cannot be read, malformed YAML, a bad URL.</exception>
     public static CtlConfiguration Load(
-        string? optionPath, IReadOnlyDictionary<string, string> environment, string? dcsUrl = null)
+        string? optionPath,
+        IReadOnlyDictionary<string, string> environment,
+        string? dcsUrl = null
+    )
     {
         var path = Find(optionPath, environment);
         var overlay = EnvironmentOverlay.Read(environment);
@@ -94,7 +97,8 @@ public sealed class CtlConfiguration
                 ? named
                 : throw new ConfigurationException(
                     $"Provided config file {named} not existing or no read rights. Check the -c/--config-file "
-                        + "parameter");
+                        + "parameter"
+                );
         }
 
         return (named is null ? defaults : [named]).FirstOrDefault(UnixFile.MayRead);

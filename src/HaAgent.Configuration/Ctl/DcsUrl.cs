@@ -14,11 +14,24 @@ namespace HaAgent.Configuration.Ctl;
 public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namespace)
 {
     private static readonly (string Scheme, int Port)[] Schemes =
-        [("etcd", 2379), ("etcd3", 2379), ("zookeeper", 2181), ("exhibitor", 8181), ("consul", 8500)];
+    [
+        ("etcd", 2379),
+        ("etcd3", 2379),
+        ("zookeeper", 2181),
+        ("exhibitor", 8181),
+        ("consul", 8500),
+    ];
 
     /// <summary>What the section of the same name may hold that still makes sense with another address.</summary>
     private static readonly string[] Kept =
-        ["protocol", "cacert", "cert", "key", "username", .. SecretFiles.Forms("password")];
+    [
+        "protocol",
+        "cacert",
+        "cert",
+        "key",
+        "username",
+        .. SecretFiles.Forms("password"),
+    ];
 
     /// <exception cref="ConfigurationException">Not a URL of this form.</exception>
     public static DcsUrl Parse(string text)
@@ -36,8 +49,11 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         var (host, port) = Address(slash < 0 ? rest : rest[..slash], text);
         scheme ??= Schemes.FirstOrDefault(known => known.Port == port).Scheme ?? "etcd";
         return new DcsUrl(
-            scheme, host.Length == 0 ? "localhost" : host, port ?? Schemes.First(known => known.Scheme == scheme).Port,
-            path.Length == 0 ? null : path);
+            scheme,
+            host.Length == 0 ? "localhost" : host,
+            port ?? Schemes.First(known => known.Scheme == scheme).Port,
+            path.Length == 0 ? null : path
+        );
     }
 
     /// <summary>
@@ -65,8 +81,10 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             root.Remove(name);
         }
 
-        section["host"] = (Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)
-            + ":" + Port.ToString(CultureInfo.InvariantCulture);
+        section["host"] =
+            (Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host)
+            + ":"
+            + Port.ToString(CultureInfo.InvariantCulture);
         root[Scheme] = section;
         if (Namespace is not null)
         {
@@ -78,7 +96,8 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     {
         var url = ValueParsers.Text(section?["proxy"]) ?? ValueParsers.Text(section?["url"]) ?? "";
         return url.StartsWith("https:", StringComparison.OrdinalIgnoreCase)
-            || Truthy.Is(section?["cacert"]) || Truthy.Is(section?["cert"]);
+            || Truthy.Is(section?["cacert"])
+            || Truthy.Is(section?["cert"]);
     }
 
     private static (string Host, int? Port) Address(string text, string whole)

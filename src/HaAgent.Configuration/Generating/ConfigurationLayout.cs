@@ -9,8 +9,24 @@ public static class ConfigurationLayout
 {
     private static readonly string[] Order =
     [
-        "scope", "namespace", "name", "log", "restapi", "ctl", "citus", "consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft",
-        "zookeeper", "bootstrap", "postgresql", "watchdog", "tags",
+        "scope",
+        "namespace",
+        "name",
+        "log",
+        "restapi",
+        "ctl",
+        "citus",
+        "consul",
+        "etcd",
+        "etcd3",
+        "exhibitor",
+        "kubernetes",
+        "raft",
+        "zookeeper",
+        "bootstrap",
+        "postgresql",
+        "watchdog",
+        "tags",
     ];
 
     private static readonly string[] FirstInDcs = ["loop_wait", "retry_timeout", "ttl"];
@@ -28,7 +44,9 @@ public static class ConfigurationLayout
 
             if (name == "bootstrap")
             {
-                text.Append("# The section bootstrap is read once, when the cluster is founded. Later changes go through: haagentctl edit-config\n");
+                text.Append(
+                    "# The section bootstrap is read once, when the cluster is founded. Later changes go through: haagentctl edit-config\n"
+                );
             }
 
             text.Append(Yaml11Writer.Block(new JsonObject { [name] = Sorted(value, name) }, sortKeys: false));
@@ -37,12 +55,15 @@ public static class ConfigurationLayout
         return text.ToString().TrimEnd('\n');
     }
 
-    private static JsonNode? Sorted(JsonNode? node, string path) => node is JsonObject map
-        ? new JsonObject(map
-            .OrderBy(pair => path == "bootstrap.dcs" ? Place(pair.Key, FirstInDcs) : 0)
-            .ThenBy(pair => pair.Key, StringComparer.Ordinal)
-            .Select(pair => KeyValuePair.Create(pair.Key, Sorted(pair.Value, $"{path}.{pair.Key}"))))
-        : node?.DeepClone();
+    private static JsonNode? Sorted(JsonNode? node, string path) =>
+        node is JsonObject map
+            ? new JsonObject(
+                map.OrderBy(pair => path == "bootstrap.dcs" ? Place(pair.Key, FirstInDcs) : 0)
+                    .ThenBy(pair => pair.Key, StringComparer.Ordinal)
+                    .Select(pair => KeyValuePair.Create(pair.Key, Sorted(pair.Value, $"{path}.{pair.Key}")))
+            )
+            : node?.DeepClone();
 
-    private static int Place(string name, string[] order) => Array.IndexOf(order, name) is >= 0 and var place ? place : order.Length;
+    private static int Place(string name, string[] order) =>
+        Array.IndexOf(order, name) is >= 0 and var place ? place : order.Length;
 }

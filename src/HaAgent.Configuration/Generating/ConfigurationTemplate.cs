@@ -11,7 +11,11 @@ public static class ConfigurationTemplate
     /// <param name="parameters">Of PostgreSQL, for a new cluster.</param>
     /// <param name="environment">Its <c>PATRONI_</c> and <c>HAAGENT_</c> variables are written into the result.</param>
     /// <exception cref="ConfigurationException">A variable is invalid.</exception>
-    public static JsonObject Create(string hostName, JsonObject parameters, IReadOnlyDictionary<string, string> environment)
+    public static JsonObject Create(
+        string hostName,
+        JsonObject parameters,
+        IReadOnlyDictionary<string, string> environment
+    )
     {
         var address = HostAddress.Find(hostName);
         var root = new JsonObject
@@ -43,7 +47,11 @@ public static class ConfigurationTemplate
                 ["connect_address"] = address + ":5432",
                 ["data_dir"] = Placeholder.Text,
                 ["bin_dir"] = "",
-                ["authentication"] = new JsonObject { ["superuser"] = User("postgres"), ["replication"] = User("replicator") },
+                ["authentication"] = new JsonObject
+                {
+                    ["superuser"] = User("postgres"),
+                    ["replication"] = User("replicator"),
+                },
             },
             ["tags"] = new JsonObject
             {
@@ -78,7 +86,10 @@ public static class ConfigurationTemplate
         authentication["rewind"] ??= User("rewind_user");
         var replicator = ValueParsers.Text(authentication["replication"]?["username"]);
         postgresql["parameters"] = new JsonObject { ["password_encryption"] = "scram-sha-256" };
-        postgresql["pg_hba"] = new JsonArray("host all all all scram-sha-256", $"host replication {replicator} all scram-sha-256");
+        postgresql["pg_hba"] = new JsonArray(
+            "host all all all scram-sha-256",
+            $"host replication {replicator} all scram-sha-256"
+        );
         root["bootstrap"]!["dcs"]!["postgresql"]!["use_pg_rewind"] = true;
     }
 
@@ -101,7 +112,11 @@ public static class ConfigurationTemplate
     /// <summary>Where Debian and Red Hat put the server's programs, which are not in <c>$PATH</c> there: the newest version.</summary>
     private static string ServerPrograms(string searchPath)
     {
-        if (searchPath.Split(':', StringSplitOptions.RemoveEmptyEntries).Any(folder => File.Exists(Path.Combine(folder, "pg_controldata"))))
+        if (
+            searchPath
+                .Split(':', StringSplitOptions.RemoveEmptyEntries)
+                .Any(folder => File.Exists(Path.Combine(folder, "pg_controldata")))
+        )
         {
             return "";
         }
@@ -111,7 +126,8 @@ public static class ConfigurationTemplate
             .SelectMany(place => Directory.EnumerateDirectories(place.Item1, place.Item2))
             .Select(folder => Path.Combine(folder, "bin"))
             .Where(folder => File.Exists(Path.Combine(folder, "postgres")))
-            .MaxBy(folder => ValueParsers.Integer(new string([.. folder.Where(char.IsAsciiDigit)]))) ?? "";
+            .MaxBy(folder => ValueParsers.Integer(new string([.. folder.Where(char.IsAsciiDigit)])))
+            ?? "";
     }
 
     private static JsonObject User(string name) => new() { ["username"] = name, ["password"] = Placeholder.Text };

@@ -12,13 +12,18 @@ internal static class HostAddress
     {
         // Debian gives the host's own name a loopback address, at which nobody else reaches it.
         var address = Best(OfName(hostName)) ?? Best(OfInterfaces());
-        return address is null ? Placeholder.Text : address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : address.ToString();
+        return address is null ? Placeholder.Text
+            : address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]"
+            : address.ToString();
     }
 
-    private static IPAddress? Best(IEnumerable<IPAddress> addresses) => addresses
-        .Where(address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal && !address.Equals(IPAddress.Any))
-        .OrderBy(address => address.AddressFamily == AddressFamily.InterNetwork ? 0 : 1)
-        .FirstOrDefault();
+    private static IPAddress? Best(IEnumerable<IPAddress> addresses) =>
+        addresses
+            .Where(address =>
+                !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal && !address.Equals(IPAddress.Any)
+            )
+            .OrderBy(address => address.AddressFamily == AddressFamily.InterNetwork ? 0 : 1)
+            .FirstOrDefault();
 
     private static IPAddress[] OfName(string hostName)
     {
@@ -32,8 +37,10 @@ internal static class HostAddress
         }
     }
 
-    private static IEnumerable<IPAddress> OfInterfaces() => NetworkInterface.GetAllNetworkInterfaces()
-        .Where(network => network.OperationalStatus == OperationalStatus.Up)
-        .SelectMany(network => network.GetIPProperties().UnicastAddresses)
-        .Select(unicast => unicast.Address);
+    private static IEnumerable<IPAddress> OfInterfaces() =>
+        NetworkInterface
+            .GetAllNetworkInterfaces()
+            .Where(network => network.OperationalStatus == OperationalStatus.Up)
+            .SelectMany(network => network.GetIPProperties().UnicastAddresses)
+            .Select(unicast => unicast.Address);
 }

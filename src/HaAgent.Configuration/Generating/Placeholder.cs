@@ -15,15 +15,27 @@ public static class Placeholder
     public static ImmutableArray<string> PathsIn(JsonObject root) => [.. Search(root, "")];
 
     /// <summary>As a password it would be one that everybody knows.</summary>
-    public static IEnumerable<ConfigurationException> Refusals(JsonObject root) => PathsIn(root).Select(path =>
-        new ConfigurationException(path, Text, "this is the placeholder of a generated file. Write the real value there."));
+    public static IEnumerable<ConfigurationException> Refusals(JsonObject root) =>
+        PathsIn(root)
+            .Select(path => new ConfigurationException(
+                path,
+                Text,
+                "this is the placeholder of a generated file. Write the real value there."
+            ));
 
-    private static IEnumerable<string> Search(JsonNode? node, string path) => node switch
-    {
-        JsonObject map => map.SelectMany(pair => Search(pair.Value, path.Length == 0 ? pair.Key : $"{path}.{pair.Key}")),
-        JsonArray list => list.SelectMany((item, i) => Search(item, path + "." + i.ToString(CultureInfo.InvariantCulture))),
-        JsonValue value when value.GetValueKind() == JsonValueKind.String && value.GetValue<string>() is var text
-            && (text == Text || text.StartsWith(Text + ":", StringComparison.Ordinal)) => [path],
-        _ => [],
-    };
+    private static IEnumerable<string> Search(JsonNode? node, string path) =>
+        node switch
+        {
+            JsonObject map => map.SelectMany(pair =>
+                Search(pair.Value, path.Length == 0 ? pair.Key : $"{path}.{pair.Key}")
+            ),
+            JsonArray list => list.SelectMany(
+                (item, i) => Search(item, path + "." + i.ToString(CultureInfo.InvariantCulture))
+            ),
+            JsonValue value
+                when value.GetValueKind() == JsonValueKind.String
+                    && value.GetValue<string>() is var text
+                    && (text == Text || text.StartsWith(Text + ":", StringComparison.Ordinal)) => [path],
+            _ => [],
+        };
 }

@@ -12,7 +12,10 @@ internal static class ConfigurationFiles
     /// <summary>Larger files are no configuration; reading stops before memory does.</summary>
     private const long LargestFile = 16 * 1024 * 1024;
 
-    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding Strict = new(
+        encoderShouldEmitUTF8Identifier: false,
+        throwOnInvalidBytes: true
+    );
 
     public static bool Exists(string path) => File.Exists(path) || Directory.Exists(path);
 
@@ -36,10 +39,14 @@ internal static class ConfigurationFiles
     {
         try
         {
-            return [.. Directory.GetFiles(directory)
-                .Where(file => Path.GetExtension(file) is ".yml" or ".yaml")
-                .Where(UnixFile.IsRegular)
-                .OrderBy(file => Path.GetFileName(file), Utf8Order.Instance)];
+            return
+            [
+                .. Directory
+                    .GetFiles(directory)
+                    .Where(file => Path.GetExtension(file) is ".yml" or ".yaml")
+                    .Where(UnixFile.IsRegular)
+                    .OrderBy(file => Path.GetFileName(file), Utf8Order.Instance),
+            ];
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -56,8 +63,9 @@ internal static class ConfigurationFiles
         }
         catch (DecoderFallbackException)
         {
-            throw new ConfigurationException($"invalid config file {file}: it is not UTF-8 text. Save it in that "
-                + "encoding.");
+            throw new ConfigurationException(
+                $"invalid config file {file}: it is not UTF-8 text. Save it in that " + "encoding."
+            );
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -82,8 +90,9 @@ internal static class ConfigurationFiles
             bytes.Write(buffer, 0, read);
             if (bytes.Length > LargestFile)
             {
-                throw new ConfigurationException($"invalid config file {file}: it is larger than 16 MB. Give the "
-                    + "path of a YAML file.");
+                throw new ConfigurationException(
+                    $"invalid config file {file}: it is larger than 16 MB. Give the " + "path of a YAML file."
+                );
             }
         }
 

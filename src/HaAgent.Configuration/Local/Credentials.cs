@@ -10,8 +10,17 @@ internal static class Credentials
 
     public static readonly string[] Keys =
     [
-        "username", .. SecretFiles.Forms("password"), "sslmode", "sslcert", "sslkey",
-        .. SecretFiles.Forms("sslpassword"), "sslrootcert", "sslcrl", "sslcrldir", "gssencmode", "channel_binding",
+        "username",
+        .. SecretFiles.Forms("password"),
+        "sslmode",
+        "sslcert",
+        "sslkey",
+        .. SecretFiles.Forms("sslpassword"),
+        "sslrootcert",
+        "sslcrl",
+        "sslcrldir",
+        "gssencmode",
+        "channel_binding",
         "sslnegotiation",
     ];
 

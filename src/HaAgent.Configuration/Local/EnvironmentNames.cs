@@ -3,7 +3,16 @@ using System.Collections.Frozen;
 namespace HaAgent.Configuration.Local;
 
 /// <summary>How the text of a variable becomes a value.</summary>
-internal enum VariableType { Text, Integer, Real, Bool, List, Map, LogFormat }
+internal enum VariableType
+{
+    Text,
+    Integer,
+    Real,
+    Bool,
+    List,
+    Map,
+    LogFormat,
+}
 
 /// <summary>Where a variable's value goes: a path of keys, e.g. <c>restapi.authentication.password</c>.</summary>
 internal sealed record VariableTarget(string Path, VariableType Type);
@@ -29,28 +38,37 @@ internal static class EnvironmentNames
     /// <summary>Suffixes of <c>PATRONI_&lt;SECTION&gt;_&lt;SUFFIX&gt;</c>, whatever the section.</summary>
     public static readonly FrozenDictionary<string, VariableType> Generic = new (VariableType Type, string Suffixes)[]
     {
-        (VariableType.Text, "HOST PROTOCOL SRV SRV_SUFFIX URL PROXY CACERT CERT KEY KEY_PASSWORD TOKEN DC "
-            + "CONSISTENCY SCHEME"),
-        (VariableType.Text, "SERVICE_CHECK_INTERVAL SERVICE_CHECK_TLS_SERVER_NAME NAMESPACE CONTEXT SCOPE_LABEL "
-            + "ROLE_LABEL"),
-        (VariableType.Text, "LEADER_LABEL_VALUE FOLLOWER_LABEL_VALUE STANDBY_LEADER_LABEL_VALUE TMP_ROLE_LABEL "
-            + "POD_IP DATABASE"),
+        (
+            VariableType.Text,
+            "HOST PROTOCOL SRV SRV_SUFFIX URL PROXY CACERT CERT KEY KEY_PASSWORD TOKEN DC " + "CONSISTENCY SCHEME"
+        ),
+        (
+            VariableType.Text,
+            "SERVICE_CHECK_INTERVAL SERVICE_CHECK_TLS_SERVER_NAME NAMESPACE CONTEXT SCOPE_LABEL " + "ROLE_LABEL"
+        ),
+        (
+            VariableType.Text,
+            "LEADER_LABEL_VALUE FOLLOWER_LABEL_VALUE STANDBY_LEADER_LABEL_VALUE TMP_ROLE_LABEL " + "POD_IP DATABASE"
+        ),
         (VariableType.Integer, "PORT"),
         (VariableType.List, "HOSTS PORTS CHECKS SERVICE_TAGS RETRIABLE_HTTP_CODES"),
         (VariableType.Map, "LABELS BOOTSTRAP_LABELS SET_ACLS AUTH_DATA"),
         (VariableType.Bool, "USE_PROXIES REGISTER_SERVICE USE_ENDPOINTS BYPASS_API_SERVICE VERIFY USE_SSL"),
-    }.SelectMany(group => group.Suffixes.Split(' ').Select(suffix => (suffix, group.Type)))
+    }
+        .SelectMany(group => group.Suffixes.Split(' ').Select(suffix => (suffix, group.Type)))
         .ToFrozenDictionary(entry => entry.suffix, entry => entry.Type);
 
     /// <summary>Names and suffixes that exist for one section only.</summary>
-    public static VariableType? GenericType(string section, string suffix) => (section, suffix) switch
-    {
-        ("CITUS", "GROUP") => VariableType.Integer,
-        ("CITUS", "DATABASE") => VariableType.Text,
-        ("CITUS", _) => null,
-        ("ETCD" or "ETCD3", "USERNAME" or "PASSWORD" or "PASSWORD_FILE" or "PASSWORD_CREDENTIAL") => VariableType.Text,
-        _ => Generic.TryGetValue(suffix, out var type) ? type : null,
-    };
+    public static VariableType? GenericType(string section, string suffix) =>
+        (section, suffix) switch
+        {
+            ("CITUS", "GROUP") => VariableType.Integer,
+            ("CITUS", "DATABASE") => VariableType.Text,
+            ("CITUS", _) => null,
+            ("ETCD" or "ETCD3", "USERNAME" or "PASSWORD" or "PASSWORD_FILE" or "PASSWORD_CREDENTIAL") =>
+                VariableType.Text,
+            _ => Generic.TryGetValue(suffix, out var type) ? type : null,
+        };
 
     private static Dictionary<string, VariableTarget> Build()
     {
@@ -69,8 +87,12 @@ internal static class EnvironmentNames
         Add("LOG_", "log.", VariableType.Map, "STATIC_FIELDS LOGGERS");
         Add("LOG_", "log.", VariableType.Integer, "MAX_QUEUE_SIZE FILE_SIZE FILE_NUM MODE");
         Add("LOG_", "log.", VariableType.Bool, "DEDUPLICATE_HEARTBEAT_LOGS");
-        Add("RESTAPI_", "restapi.", VariableType.Text,
-            "LISTEN CONNECT_ADDRESS CERTFILE KEYFILE KEYFILE_PASSWORD CAFILE CIPHERS VERIFY_CLIENT SERVER_TOKENS");
+        Add(
+            "RESTAPI_",
+            "restapi.",
+            VariableType.Text,
+            "LISTEN CONNECT_ADDRESS CERTFILE KEYFILE KEYFILE_PASSWORD CAFILE CIPHERS VERIFY_CLIENT SERVER_TOKENS"
+        );
         Add("RESTAPI_", "restapi.", VariableType.Map, "HTTP_EXTRA_HEADERS HTTPS_EXTRA_HEADERS");
         Add("RESTAPI_", "restapi.", VariableType.List, "ALLOWLIST");
         Add("RESTAPI_", "restapi.", VariableType.Bool, "ALLOWLIST_INCLUDE_MEMBERS");
@@ -86,20 +108,37 @@ internal static class EnvironmentNames
             Add(prefix, section + ".authentication.", VariableType.Text, "PASSWORD_FILE PASSWORD_CREDENTIAL");
         }
 
-        Add("POSTGRESQL_", "postgresql.", VariableType.Text,
-            "LISTEN CONNECT_ADDRESS PROXY_ADDRESS CONFIG_DIR DATA_DIR PGPASS BIN_DIR");
-        Add("POSTGRESQL_BIN_", "postgresql.bin_name.", VariableType.Text,
-            "PG_CTL INITDB PG_CONTROLDATA PG_BASEBACKUP POSTGRES PG_ISREADY PG_REWIND");
+        Add(
+            "POSTGRESQL_",
+            "postgresql.",
+            VariableType.Text,
+            "LISTEN CONNECT_ADDRESS PROXY_ADDRESS CONFIG_DIR DATA_DIR PGPASS BIN_DIR"
+        );
+        Add(
+            "POSTGRESQL_BIN_",
+            "postgresql.bin_name.",
+            VariableType.Text,
+            "PG_CTL INITDB PG_CONTROLDATA PG_BASEBACKUP POSTGRES PG_ISREADY PG_REWIND"
+        );
         foreach (var user in new[] { "SUPERUSER", "REPLICATION", "REWIND" })
         {
-            Add(user + "_", $"postgresql.authentication.{user.ToLowerInvariant()}.", VariableType.Text,
-                string.Join(' ', Credentials.Keys).ToUpperInvariant());
+            Add(
+                user + "_",
+                $"postgresql.authentication.{user.ToLowerInvariant()}.",
+                VariableType.Text,
+                string.Join(' ', Credentials.Keys).ToUpperInvariant()
+            );
         }
 
         Add("RAFT_", "raft.", VariableType.Text, "DATA_DIR SELF_ADDR BIND_ADDR PASSWORD");
         Add("RAFT_", "raft.", VariableType.List, "PARTNER_ADDRS");
-        Add("RAFT_", "raft.", VariableType.Real, "MIN_TIMEOUT MAX_TIMEOUT CONNECTION_TIMEOUT APPEND_ENTRIES_PERIOD "
-            + "CONNECTION_RETRY_TIME LEADER_FALLBACK_TIMEOUT");
+        Add(
+            "RAFT_",
+            "raft.",
+            VariableType.Real,
+            "MIN_TIMEOUT MAX_TIMEOUT CONNECTION_TIMEOUT APPEND_ENTRIES_PERIOD "
+                + "CONNECTION_RETRY_TIME LEADER_FALLBACK_TIMEOUT"
+        );
         return names;
     }
 }

@@ -18,8 +18,12 @@ internal sealed record VariableError(string Section, ConfigurationException Erro
 /// <param name="Recognised">Names to keep from child processes.</param>
 /// <param name="Errors">Variables that are not in the patch, because their value or their name is invalid.</param>
 internal sealed record EnvironmentOverlay(
-    JsonObject Patch, string? Inline, string InlineName, ImmutableArray<string> Recognised,
-    ImmutableArray<VariableError> Errors)
+    JsonObject Patch,
+    string? Inline,
+    string InlineName,
+    ImmutableArray<string> Recognised,
+    ImmutableArray<VariableError> Errors
+)
 {
     private const string OwnPrefix = "HAAGENT_";
     private const string PeerPrefix = "PATRONI_";
@@ -41,7 +45,8 @@ internal sealed record EnvironmentOverlay(
             var handled = true;
             if (variable.Name == EnvironmentNames.WholeConfiguration)
             {
-                (inline, inlineName) = variable.Value.Length > 0 ? (variable.Value, variable.FullName) : (inline, inlineName);
+                (inline, inlineName) =
+                    variable.Value.Length > 0 ? (variable.Value, variable.FullName) : (inline, inlineName);
             }
             else if (Target(variable) is { } target)
             {
@@ -70,9 +75,11 @@ internal sealed record EnvironmentOverlay(
 
     private static IEnumerable<Variable> InOrderOfStrength(IReadOnlyDictionary<string, string> environment)
     {
-        var all = new[] { PeerPrefix, OwnPrefix }.SelectMany(prefix => environment
-            .Where(pair => pair.Key.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(pair => new Variable(pair.Key, pair.Key[prefix.Length..], pair.Value)));
+        var all = new[] { PeerPrefix, OwnPrefix }.SelectMany(prefix =>
+            environment
+                .Where(pair => pair.Key.StartsWith(prefix, StringComparison.Ordinal))
+                .Select(pair => new Variable(pair.Key, pair.Key[prefix.Length..], pair.Value))
+        );
         return all.OrderBy(variable => EnvironmentNames.Legacy.ContainsKey(variable.Name) ? 0 : 1)
             .ThenBy(variable => variable.IsOwn ? 1 : 0)
             .ThenBy(variable => variable.Name, StringComparer.Ordinal);
@@ -86,9 +93,14 @@ internal sealed record EnvironmentOverlay(
             "GUARD" when variable.IsOwn => new VariableTarget("haagent.guard", VariableType.Text),
             "RUN_DIR" when variable.IsOwn => new VariableTarget("haagent.run_dir", VariableType.Text),
             "SCRIPT_TIMEOUT" when variable.IsOwn => new VariableTarget("haagent.script_timeout", VariableType.Text),
-            "COMMANDS_FROM_DCS" or "ALLOW_UNAUTHENTICATED_COMMANDS" when variable.IsOwn =>
-                new VariableTarget("haagent." + name.ToLowerInvariant(), VariableType.Text),
-            "KUBERNETES_RETRIABLE_HTTP_CODES" => new VariableTarget("kubernetes.retriable_http_codes", VariableType.List),
+            "COMMANDS_FROM_DCS" or "ALLOW_UNAUTHENTICATED_COMMANDS" when variable.IsOwn => new VariableTarget(
+                "haagent." + name.ToLowerInvariant(),
+                VariableType.Text
+            ),
+            "KUBERNETES_RETRIABLE_HTTP_CODES" => new VariableTarget(
+                "kubernetes.retriable_http_codes",
+                VariableType.List
+            ),
             _ => EnvironmentNames.Fixed.GetValueOrDefault(name),
         };
     }
@@ -123,9 +135,10 @@ internal sealed record EnvironmentOverlay(
         }
 
         // Empty is stored here: it can take away what the file says.
-        var value = variable.Value.Length == 0
-            ? JsonValue.Create("")
-            : TryConvert(variable, type, section.ToLowerInvariant(), errors);
+        var value =
+            variable.Value.Length == 0
+                ? JsonValue.Create("")
+                : TryConvert(variable, type, section.ToLowerInvariant(), errors);
         if (value is not null)
         {
             Section(patch, [section.ToLowerInvariant()])[suffix.ToLowerInvariant()] = value;
@@ -150,7 +163,11 @@ internal sealed record EnvironmentOverlay(
     }
 
     private static JsonNode? TryConvert(
-        Variable variable, VariableType type, string section, List<VariableError> errors)
+        Variable variable,
+        VariableType type,
+        string section,
+        List<VariableError> errors
+    )
     {
         try
         {
@@ -160,8 +177,12 @@ internal sealed record EnvironmentOverlay(
                 throw new ConfigurationException(variable.FullName, null, "is not UTF-8 text. Use that encoding.");
             }
 
-            return Convert(variable, type) ?? throw new ConfigurationException(
-                variable.FullName, variable.Value, $"must be {Expected(type)}. Correct or unset the variable.");
+            return Convert(variable, type)
+                ?? throw new ConfigurationException(
+                    variable.FullName,
+                    variable.Value,
+                    $"must be {Expected(type)}. Correct or unset the variable."
+                );
         }
         catch (ConfigurationException error)
         {
@@ -170,28 +191,31 @@ internal sealed record EnvironmentOverlay(
         }
     }
 
-    private static string Expected(VariableType type) => type switch
-    {
-        VariableType.Integer => "an integer",
-        VariableType.Real => "a number",
-        VariableType.Bool => "true or false",
-        VariableType.Map => "a map, such as \"a: 1, b: 2\"",
-        _ => "a list, such as \"a, b\"",
-    };
+    private static string Expected(VariableType type) =>
+        type switch
+        {
+            VariableType.Integer => "an integer",
+            VariableType.Real => "a number",
+            VariableType.Bool => "true or false",
+            VariableType.Map => "a map, such as \"a: 1, b: 2\"",
+            _ => "a list, such as \"a, b\"",
+        };
 
     /// <returns>Null if the value is not of this type.</returns>
     /// <exception cref="ConfigurationException">A list or a map is malformed YAML.</exception>
-    private static JsonNode? Convert(Variable variable, VariableType type) => type switch
-    {
-        VariableType.Integer => ValueParsers.Integer(variable.Value) is { } whole ? JsonValue.Create(whole) : null,
-        VariableType.Real =>
-            ValueParsers.Real(variable.Value) is { } real ? JsonNode.Parse(TextualForm.OfReal(real)) : null,
-        VariableType.Bool => ValueParsers.Bool(variable.Value) is { } flag ? JsonValue.Create(flag) : null,
-        VariableType.List => List(variable),
-        VariableType.Map => Map(variable),
-        VariableType.LogFormat when !variable.Value.Contains("%(", StringComparison.Ordinal) => List(variable),
-        _ => JsonValue.Create(variable.Value),
-    };
+    private static JsonNode? Convert(Variable variable, VariableType type) =>
+        type switch
+        {
+            VariableType.Integer => ValueParsers.Integer(variable.Value) is { } whole ? JsonValue.Create(whole) : null,
+            VariableType.Real => ValueParsers.Real(variable.Value) is { } real
+                ? JsonNode.Parse(TextualForm.OfReal(real))
+                : null,
+            VariableType.Bool => ValueParsers.Bool(variable.Value) is { } flag ? JsonValue.Create(flag) : null,
+            VariableType.List => List(variable),
+            VariableType.Map => Map(variable),
+            VariableType.LogFormat when !variable.Value.Contains("%(", StringComparison.Ordinal) => List(variable),
+            _ => JsonValue.Create(variable.Value),
+        };
 
     private static JsonArray? List(Variable variable)
     {

@@ -8,11 +8,24 @@ internal static class LegacyForms
 {
     // Scalars, and maps in which empty means something else than absent.
     private static readonly string[] NotSections =
-        ["name", "scope", "namespace", "thread_pool_size", "thread_stack_size", "ttl", "loop_wait", "retry_timeout"];
+    [
+        "name",
+        "scope",
+        "namespace",
+        "thread_pool_size",
+        "thread_stack_size",
+        "ttl",
+        "loop_wait",
+        "retry_timeout",
+    ];
 
     /// <summary>Old user sections and the user of today that each becomes; later ones win.</summary>
     private static readonly (string Old, string User)[] UserSections =
-        [("replication", "replication"), ("superuser", "superuser"), ("pg_rewind", "superuser")];
+    [
+        ("replication", "replication"),
+        ("superuser", "superuser"),
+        ("pg_rewind", "superuser"),
+    ];
 
     public static void Apply(JsonObject root)
     {
@@ -24,8 +37,11 @@ internal static class LegacyForms
             }
         }
 
-        if (root["zookeeper"] is JsonObject zookeeper && zookeeper["exhibitor"] is JsonObject exhibitor
-            && !root.ContainsKey("exhibitor"))
+        if (
+            root["zookeeper"] is JsonObject zookeeper
+            && zookeeper["exhibitor"] is JsonObject exhibitor
+            && !root.ContainsKey("exhibitor")
+        )
         {
             zookeeper.Remove("exhibitor");
             MergePatch.Apply(exhibitor, zookeeper);

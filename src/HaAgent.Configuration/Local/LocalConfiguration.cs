@@ -16,8 +16,12 @@ public sealed class LocalConfiguration
     private readonly IReadOnlyDictionary<string, string> _environment;
 
     private LocalConfiguration(
-        string? path, IReadOnlyDictionary<string, string> environment, JsonObject root, ImmutableArray<string> recognised,
-        ImmutableArray<string> warnings)
+        string? path,
+        IReadOnlyDictionary<string, string> environment,
+        JsonObject root,
+        ImmutableArray<string> recognised,
+        ImmutableArray<string> warnings
+    )
     {
         _path = path;
         _environment = environment;
@@ -61,11 +65,11 @@ public sealed class LocalConfiguration
     }
 
     /// <summary>Most peers asked and background tasks run at once; 5 or more.</summary>
-    public int ThreadPoolSize =>
-        (int)Math.Clamp(ValueParsers.Integer(Root["thread_pool_size"]) ?? 5, 5, 1024);
+    public int ThreadPoolSize => (int)Math.Clamp(ValueParsers.Integer(Root["thread_pool_size"]) ?? 5, 5, 1024);
 
     /// <summary>For <see cref="HaSettingsReader"/>.</summary>
-    public LocalSettings ToLocalSettings() => new(Section("postgresql"), Section("tags"), Root["bootstrap"] is JsonObject, Section("haagent"));
+    public LocalSettings ToLocalSettings() =>
+        new(Section("postgresql"), Section("tags"), Root["bootstrap"] is JsonObject, Section("haagent"));
 
     /// <summary>A section; null when absent or not a map.</summary>
     public JsonObject? Section(string name) => Root[name] as JsonObject;
@@ -107,10 +111,12 @@ public sealed class LocalConfiguration
         LegacyForms.Apply(root);
         if (root.Count == 0)
         {
-            throw new ConfigurationException(path is null
-                ? "Config is empty. Give the path of a YAML file, or set PATRONI_ or HAAGENT_ variables."
-                : $"Config is empty. '{path}' does not hold any setting or does not exist: give the path of a YAML "
-                    + "file.");
+            throw new ConfigurationException(
+                path is null
+                    ? "Config is empty. Give the path of a YAML file, or set PATRONI_ or HAAGENT_ variables."
+                    : $"Config is empty. '{path}' does not hold any setting or does not exist: give the path of a YAML "
+                        + "file."
+            );
         }
 
         if (!pathExists && overlay.Inline is not null)
@@ -171,14 +177,21 @@ public sealed class LocalConfiguration
     {
         string[] settings =
         [
-            "etcd.protocol", "etcd.cacert", "etcd3.protocol", "etcd3.cacert", "ctl.cacert",
+            "etcd.protocol",
+            "etcd.cacert",
+            "etcd3.protocol",
+            "etcd3.cacert",
+            "ctl.cacert",
             .. Credentials.Users.Select(user => $"postgresql.authentication.{user}.sslmode"),
         ];
         var hidden = settings.Where(setting => Truthy.Is(SettingTree.At(overlay.Patch, setting)));
         if (hidden.FirstOrDefault(setting => SettingTree.At(inline, setting) is null) is { } lost)
         {
-            throw new ConfigurationException(lost, null,
-                $"its environment variable has no effect while {overlay.InlineName} is set. Move the setting there.");
+            throw new ConfigurationException(
+                lost,
+                null,
+                $"its environment variable has no effect while {overlay.InlineName} is set. Move the setting there."
+            );
         }
     }
 }

@@ -7,9 +7,11 @@ namespace HaAgent.Configuration.Local;
 public static class ProcessEnvironment
 {
     /// <summary>Taken once, before anything is removed; a reload uses the same values.</summary>
-    public static IReadOnlyDictionary<string, string> Capture() => Environment.GetEnvironmentVariables()
-        .Cast<DictionaryEntry>()
-        .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
+    public static IReadOnlyDictionary<string, string> Capture() =>
+        Environment
+            .GetEnvironmentVariables()
+            .Cast<DictionaryEntry>()
+            .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
 
     /// <summary>
     /// Whether a variable is withheld from the operator's scripts: a setting of the agent, which may be a password, or

@@ -54,9 +54,12 @@ public static class RunDirectory
         _ = Usable(path);
         return UnixFile.IsPrivateDirectory(path)
             ? path
-            : throw new ConfigurationException("haagent.run_dir", path,
+            : throw new ConfigurationException(
+                "haagent.run_dir",
+                path,
                 "it is not a directory of this user's with mode 0700. Remove it, or set haagent.run_dir to a "
-                    + "directory of your own.");
+                    + "directory of your own."
+            );
     }
 
     /// <summary>Creates it when missing, for this user alone.</summary>
@@ -78,6 +81,10 @@ public static class RunDirectory
     }
 
     private static ConfigurationException Unusable(string setting, string path) =>
-        new(setting, path, "it is not a directory that this user may write to. Create it and give it to the user, or "
-            + "name another one.");
+        new(
+            setting,
+            path,
+            "it is not a directory that this user may write to. Create it and give it to the user, or "
+                + "name another one."
+        );
 }

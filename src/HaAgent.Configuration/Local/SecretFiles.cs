@@ -35,7 +35,8 @@ public static class SecretFiles
         JsonObject root,
         IEnumerable<string> settings,
         IReadOnlyDictionary<string, string> environment,
-        ICollection<string>? warnings = null)
+        ICollection<string>? warnings = null
+    )
     {
         var resolved = root.DeepClone().AsObject();
         foreach (var setting in settings)
@@ -74,20 +75,28 @@ public static class SecretFiles
         string sectionPath,
         string key,
         IReadOnlyDictionary<string, string> environment,
-        ICollection<string>? warnings)
+        ICollection<string>? warnings
+    )
     {
         var given = Forms(key).Where(form => section[form] is { } value && ValueParsers.Text(value) != "").ToList();
         if (given.Count > 1)
         {
-            throw new ConfigurationException($"{sectionPath}.{given[1]}", null,
-                $"{given[0]} is set too, in the file or in the environment. Remove one of them.");
+            throw new ConfigurationException(
+                $"{sectionPath}.{given[1]}",
+                null,
+                $"{given[0]} is set too, in the file or in the environment. Remove one of them."
+            );
         }
 
         if (given is [var reference] && reference != key)
         {
             var setting = $"{sectionPath}.{reference}";
-            var text = ValueParsers.Text(section[reference]) ?? throw new ConfigurationException(
-                setting, SettingTree.TypeOf(section[reference]!), "must be a string.");
+            var text = ValueParsers.Text(section[reference])
+                ?? throw new ConfigurationException(
+                    setting,
+                    SettingTree.TypeOf(section[reference]!),
+                    "must be a string."
+                );
             var path = reference == key + FileSuffix ? text : CredentialPath(setting, text, environment);
             section[key] = Read(setting, path);
             if (UnixFile.IsReadableByAll(path))
@@ -109,9 +118,14 @@ public static class SecretFiles
 
         var directory = environment.GetValueOrDefault(CredentialsVariable);
         var path = Path.Join(string.IsNullOrEmpty(directory) ? ServiceCredentials : directory, name);
-        return File.Exists(path) ? path : throw new ConfigurationException(setting, name,
-            $"{path} does not exist, or this user cannot access it. Add LoadCredential={name} to the unit. "
-            + $"Outside of systemd, set {CredentialsVariable} to a directory that has this file.");
+        return File.Exists(path)
+            ? path
+            : throw new ConfigurationException(
+                setting,
+                name,
+                $"{path} does not exist, or this user cannot access it. Add LoadCredential={name} to the unit. "
+                    + $"Outside of systemd, set {CredentialsVariable} to a directory that has this file."
+            );
     }
 
     private static string Read(string setting, string path)
@@ -119,8 +133,11 @@ public static class SecretFiles
         // Opening a FIFO would block the start or the reload.
         if (!UnixFile.IsRegular(path))
         {
-            throw new ConfigurationException(setting, path,
-                "is not a regular file that this user can access. Correct the path or the permissions.");
+            throw new ConfigurationException(
+                setting,
+                path,
+                "is not a regular file that this user can access. Correct the path or the permissions."
+            );
         }
 
         var secret = ReadText(setting, path).TrimStart('\ufeff').TrimEnd('\r', '\n');

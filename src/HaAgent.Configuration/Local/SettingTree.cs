@@ -11,11 +11,27 @@ internal static class SettingTree
 {
     /// <summary>A scalar in place of one of these sections is likely to be a URL or <c>user:password</c>.</summary>
     private static readonly string[] SectionsWithSecrets =
-        ["restapi", "ctl", "etcd", "etcd3", "postgresql", "bootstrap", "postgresql.parameters"];
+    [
+        "restapi",
+        "ctl",
+        "etcd",
+        "etcd3",
+        "postgresql",
+        "bootstrap",
+        "postgresql.parameters",
+    ];
 
     private static readonly string[] SecretWords =
     [
-        "passw", "secret", "auth", "command", "conninfo", "post_init", "post_bootstrap", "pre_promote", "before_stop",
+        "passw",
+        "secret",
+        "auth",
+        "command",
+        "conninfo",
+        "post_init",
+        "post_bootstrap",
+        "pre_promote",
+        "before_stop",
         "callbacks.",
     ];
 
@@ -27,19 +43,22 @@ internal static class SettingTree
     public static string Show(string path, JsonNode node)
     {
         var text = TextualForm.Of(node);
-        var mayBeSecret = SectionsWithSecrets.Contains(path) || MentionsSecret(path)
+        var mayBeSecret =
+            SectionsWithSecrets.Contains(path)
+            || MentionsSecret(path)
             || (node is not JsonValue && MentionsSecret(text));
         return mayBeSecret ? TypeOf(node) : ConfigurationException.Printable(text);
     }
 
-    public static string TypeOf(JsonNode node) => node.GetValueKind() switch
-    {
-        JsonValueKind.Object => "(a map)",
-        JsonValueKind.Array => "(a list)",
-        JsonValueKind.String => "(a string)",
-        JsonValueKind.Number => "(a number)",
-        _ => "(a boolean)",
-    };
+    public static string TypeOf(JsonNode node) =>
+        node.GetValueKind() switch
+        {
+            JsonValueKind.Object => "(a map)",
+            JsonValueKind.Array => "(a list)",
+            JsonValueKind.String => "(a string)",
+            JsonValueKind.Number => "(a number)",
+            _ => "(a boolean)",
+        };
 
     /// <summary>Refuses NUL characters: no path, command line, variable or PostgreSQL setting can hold one.</summary>
     /// <exception cref="ConfigurationException">A key or a value contains one.</exception>

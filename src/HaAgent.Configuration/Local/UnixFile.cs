@@ -15,7 +15,13 @@ internal static partial class UnixFile
     private const int Searchable = 1;
     private const int Executable = 1;
 
-    private enum Kind { Other, Directory = 0x4000, Regular = 0x8000, Link = 0xA000 }
+    private enum Kind
+    {
+        Other,
+        Directory = 0x4000,
+        Regular = 0x8000,
+        Link = 0xA000,
+    }
 
     public static uint EffectiveUser => GetEffectiveUserId();
 
@@ -30,10 +36,12 @@ internal static partial class UnixFile
     /// </summary>
     public static bool IsPrivateDirectory(string path) =>
         Stat(path, followLinks: false) is { Kind: Kind.Directory } found
-        && found.Owner == EffectiveUser && (found.Mode & GroupAndOthers) == 0;
+        && found.Owner == EffectiveUser
+        && (found.Mode & GroupAndOthers) == 0;
 
     /// <summary>Every user of this machine may read it. Links are followed.</summary>
-    public static bool IsReadableByAll(string path) => Stat(path, followLinks: true) is { } found && (found.Mode & Readable) != 0;
+    public static bool IsReadableByAll(string path) =>
+        Stat(path, followLinks: true) is { } found && (found.Mode & Readable) != 0;
 
     public static bool MayCreateIn(string directory) => Access(directory, Writable | Searchable) == 0;
 

@@ -7,7 +7,15 @@ namespace HaAgent.Configuration.Local;
 internal static class VariableSpelling
 {
     private static readonly string[] EtcdSuffixes =
-        ["PROTOCOL", "CACERT", "CERT", "USERNAME", "PASSWORD", "PASSWORD_FILE", "PASSWORD_CREDENTIAL"];
+    [
+        "PROTOCOL",
+        "CACERT",
+        "CERT",
+        "USERNAME",
+        "PASSWORD",
+        "PASSWORD_FILE",
+        "PASSWORD_CREDENTIAL",
+    ];
 
     private static readonly string[] Groups = ["RESTAPI_", "CTL_", "SUPERUSER_", "REPLICATION_", "REWIND_"];
 

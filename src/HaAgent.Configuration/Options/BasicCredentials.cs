@@ -10,7 +10,8 @@ public sealed record BasicCredentials(string Username, string Password)
     /// <summary>From <c>authentication</c> if it has both keys, otherwise from <c>auth</c>; else null.</summary>
     public static BasicCredentials? Read(JsonObject? section) =>
         section?["authentication"] is JsonObject authentication
-        && Truthy.Is(authentication["username"]) && Truthy.Is(authentication["password"])
+        && Truthy.Is(authentication["username"])
+        && Truthy.Is(authentication["password"])
             ? new(TextualForm.Of(authentication["username"]), TextualForm.Of(authentication["password"]))
             : ReadOldForm(section);
 

@@ -39,7 +39,8 @@ public sealed record CommandPolicy
     /// A value that equals the one in the local <c>bootstrap.dcs</c> is as trusted as the local file. The source of a
     /// standby cluster is always applied, because the cluster would promote itself without one.
     /// </remarks>
-    public IEnumerable<CommandSetting> ForbiddenIn(JsonObject document) => AllowsFromDcs
-        ? []
-        : CommandSettings.In(document).Where(setting => !setting.IsSourceAddress && !setting.IsIn(Bootstrap));
+    public IEnumerable<CommandSetting> ForbiddenIn(JsonObject document) =>
+        AllowsFromDcs
+            ? []
+            : CommandSettings.In(document).Where(setting => !setting.IsSourceAddress && !setting.IsIn(Bootstrap));
 }

@@ -30,7 +30,10 @@ public sealed record CtlOptions
     /// <param name="insecure">The command-line option <c>-k</c>.</param>
     /// <exception cref="ConfigurationException">The credentials or the client certificate are incomplete.</exception>
     public static CtlOptions Read(JsonObject root, bool insecure = false) =>
-        ReadTls(root, insecure) with { Authentication = ReadCredentials(root) };
+        ReadTls(root, insecure) with
+        {
+            Authentication = ReadCredentials(root),
+        };
 
     /// <summary>Like <see cref="Read"/>, but without <see cref="Authentication"/>.</summary>
     /// <exception cref="ConfigurationException">A key file is given without a certificate.</exception>
@@ -54,8 +57,8 @@ public sealed record CtlOptions
             CertificateFile = certificate,
             KeyFile = key,
             KeyFilePassword = Given(section["keyfile_password"]),
-            ExpectsTls = Given(restapi?["certfile"]) is not null
-                || (!hasOwnApi && (authority ?? certificate) is not null),
+            ExpectsTls =
+                Given(restapi?["certfile"]) is not null || (!hasOwnApi && (authority ?? certificate) is not null),
         };
     }
 
@@ -79,8 +82,11 @@ public sealed record CtlOptions
         var (username, password) = (authentication?["username"], authentication?["password"]);
         if (Truthy.Is(username) != Truthy.Is(password))
         {
-            throw new ConfigurationException($"ctl.authentication.{(Truthy.Is(username) ? "password" : "username")}",
-                null, "is not set. Give both username and password, or remove the section.");
+            throw new ConfigurationException(
+                $"ctl.authentication.{(Truthy.Is(username) ? "password" : "username")}",
+                null,
+                "is not set. Give both username and password, or remove the section."
+            );
         }
 
         var credentials = BasicCredentials.Read(section);

@@ -13,7 +13,18 @@ internal static class KeySpelling
     private const int ShortestNameWithTwoTypos = 8;
 
     private static readonly string[] SecurityWords =
-        ["ssl", "tls", "cert", "cafile", "capath", "passw", "verify", "secure", "auth", "scheme"];
+    [
+        "ssl",
+        "tls",
+        "cert",
+        "cafile",
+        "capath",
+        "passw",
+        "verify",
+        "secure",
+        "auth",
+        "scheme",
+    ];
 
     /// <summary>Patroni or libpq know these, and ignoring them weakens nothing.</summary>
     private static readonly string[] Harmless = ["sslcompression", "sslsni"];

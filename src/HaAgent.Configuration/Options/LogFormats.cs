@@ -11,7 +11,10 @@ namespace HaAgent.Configuration.Options;
 internal static class LogFormats
 {
     public static (string Format, ImmutableArray<LogAttribute> Attributes) Read(
-        JsonNode? node, bool isJson, ImmutableArray<string>.Builder notices)
+        JsonNode? node,
+        bool isJson,
+        ImmutableArray<string>.Builder notices
+    )
     {
         switch (node)
         {
@@ -22,22 +25,26 @@ internal static class LogFormats
             case JsonArray { Count: > 0 } list when isJson && list.All(IsAttribute):
                 return (LogOptions.DefaultFormat, [.. list.Select(Attribute)]);
             default:
-                notices.Add($"log.format = '{TextualForm.Of(node)}': expected a text, or for log.type json a list of "
-                    + "attribute names "
-                    + "and {attribute: key} maps; the default is used.");
+                notices.Add(
+                    $"log.format = '{TextualForm.Of(node)}': expected a text, or for log.type json a list of "
+                        + "attribute names "
+                        + "and {attribute: key} maps; the default is used."
+                );
                 return (LogOptions.DefaultFormat, []);
         }
     }
 
-    private static bool IsAttribute(JsonNode? item) => item switch
-    {
-        JsonObject { Count: 1 } map => IsText(map.First().Value),
-        _ => IsText(item),
-    };
+    private static bool IsAttribute(JsonNode? item) =>
+        item switch
+        {
+            JsonObject { Count: 1 } map => IsText(map.First().Value),
+            _ => IsText(item),
+        };
 
     private static bool IsText(JsonNode? node) => node?.GetValueKind() == JsonValueKind.String;
 
-    private static LogAttribute Attribute(JsonNode? item) => item is JsonObject map
-        ? new(map.First().Key, map.First().Value!.GetValue<string>())
-        : new(item!.GetValue<string>(), item.GetValue<string>());
+    private static LogAttribute Attribute(JsonNode? item) =>
+        item is JsonObject map
+            ? new(map.First().Key, map.First().Value!.GetValue<string>())
+            : new(item!.GetValue<string>(), item.GetValue<string>());
 }

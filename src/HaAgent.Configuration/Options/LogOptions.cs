@@ -87,13 +87,20 @@ public sealed record LogOptions
     }
 
     private static ImmutableDictionary<string, LogLevel> Levels(
-        JsonObject? loggers, ImmutableArray<string>.Builder notices) =>
+        JsonObject? loggers,
+        ImmutableArray<string>.Builder notices
+    ) =>
         (loggers ?? []).ToImmutableDictionary(
             pair => pair.Key,
-            pair => LevelOr(pair.Value, LogLevel.Information, "log.loggers." + pair.Key, notices));
+            pair => LevelOr(pair.Value, LogLevel.Information, "log.loggers." + pair.Key, notices)
+        );
 
     private static LogLevel LevelOr(
-        JsonNode? node, LogLevel otherwise, string setting, ImmutableArray<string>.Builder notices)
+        JsonNode? node,
+        LogLevel otherwise,
+        string setting,
+        ImmutableArray<string>.Builder notices
+    )
     {
         var text = ValueParsers.Text(node);
         switch (text?.ToUpperInvariant())

@@ -19,7 +19,10 @@ internal static class RestAccessReader
         if (old is null && restapi.ContainsKey("auth"))
         {
             throw new ConfigurationException(
-                "restapi.auth", null, "expected a text of the form username:password, with both parts.");
+                "restapi.auth",
+                null,
+                "expected a text of the form username:password, with both parts."
+            );
         }
 
         if (!restapi.TryGetPropertyValue("authentication", out var node))
@@ -30,7 +33,10 @@ internal static class RestAccessReader
         if (node is not JsonObject section)
         {
             throw new ConfigurationException(
-                "restapi.authentication", null, "expected a map with the keys username and password.");
+                "restapi.authentication",
+                null,
+                "expected a map with the keys username and password."
+            );
         }
 
         return new BasicCredentials(Credential(section, "username"), Credential(section, "password"));
@@ -50,14 +56,20 @@ internal static class RestAccessReader
         var items = node as JsonArray ?? (IEnumerable<JsonNode?>)[node];
         if (entries.IsEmpty || items.Any(item => item?.GetValueKind() != JsonValueKind.String))
         {
-            throw new ConfigurationException("restapi.allowlist", TextualForm.Of(node),
-                "expected a list of addresses, networks or host names. To allow every address, remove the setting.");
+            throw new ConfigurationException(
+                "restapi.allowlist",
+                TextualForm.Of(node),
+                "expected a list of addresses, networks or host names. To allow every address, remove the setting."
+            );
         }
 
         if (entries.FirstOrDefault(IsMalformed) is { } malformed)
         {
-            throw new ConfigurationException("restapi.allowlist", malformed,
-                "this entry is not an IP address, a network such as 10.0.0.0/8, or a host name.");
+            throw new ConfigurationException(
+                "restapi.allowlist",
+                malformed,
+                "this entry is not an IP address, a network such as 10.0.0.0/8, or a host name."
+            );
         }
 
         return entries;
@@ -71,8 +83,12 @@ internal static class RestAccessReader
             return null;
         }
 
-        return ValueParsers.Bool(node) ?? throw new ConfigurationException(
-            $"{sectionName}.{key}", TextualForm.Of(node), "expected true or false.");
+        return ValueParsers.Bool(node)
+            ?? throw new ConfigurationException(
+                $"{sectionName}.{key}",
+                TextualForm.Of(node),
+                "expected true or false."
+            );
     }
 
     private static bool IsMalformed(string entry) =>
@@ -84,13 +100,19 @@ internal static class RestAccessReader
         if (node is not null && node.GetValueKind() is not (JsonValueKind.String or JsonValueKind.Number))
         {
             throw new ConfigurationException(
-                $"restapi.authentication.{key}", null, "expected a text. Put the value in quotes.");
+                $"restapi.authentication.{key}",
+                null,
+                "expected a text. Put the value in quotes."
+            );
         }
 
         if (!Truthy.Is(node))
         {
-            throw new ConfigurationException($"restapi.authentication.{key}", null,
-                "is not set. Give both username and password, or remove the section.");
+            throw new ConfigurationException(
+                $"restapi.authentication.{key}",
+                null,
+                "is not set. Give both username and password, or remove the section."
+            );
         }
 
         return TextualForm.Of(node);

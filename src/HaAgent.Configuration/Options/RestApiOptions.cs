@@ -5,7 +5,12 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Options;
 
 /// <summary>What the <c>Server</c> header tells.</summary>
-public enum ServerTokens { Original, Minimal, ProductOnly }
+public enum ServerTokens
+{
+    Original,
+    Minimal,
+    ProductOnly,
+}
 
 /// <summary>The <c>restapi</c> section.</summary>
 public sealed record RestApiOptions
@@ -57,9 +62,13 @@ public sealed record RestApiOptions
             throw ConfigurationException.WithText("restapi.listen", null, "Can not find \"restapi.listen\" config");
         }
 
-        var (host, port) = ValueParsers.HostAndPort(listen, defaultPort: null) ?? throw ConfigurationException.WithText(
-            "restapi.listen", listen, "Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got "
-                + $"\"{ConfigurationException.Printable(listen)}\"");
+        var (host, port) = ValueParsers.HostAndPort(listen, defaultPort: null)
+            ?? throw ConfigurationException.WithText(
+                "restapi.listen",
+                listen,
+                "Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got "
+                    + $"\"{ConfigurationException.Printable(listen)}\""
+            );
         var credentials = RestAccessReader.Credentials(section);
         SecurityKeys.Check(root);
 
@@ -69,7 +78,9 @@ public sealed record RestApiOptions
         {
             ListenHost = host,
             ListenPort = port,
-            ConnectAddress = ValueParsers.Text(section["connect_address"]) is { Length: > 0 } address ? address : listen,
+            ConnectAddress = ValueParsers.Text(section["connect_address"]) is { Length: > 0 } address
+                ? address
+                : listen,
             Authentication = credentials,
             Allowlist = RestAccessReader.Allowlist(section),
             AllowlistIncludeMembers = RestAccessReader.Switch(section, "restapi", "allowlist_include_members") ?? false,
@@ -85,17 +96,29 @@ public sealed record RestApiOptions
     }
 
     private static ImmutableArray<KeyValuePair<string, string>> Over(
-        ImmutableArray<KeyValuePair<string, string>> headers, ImmutableArray<KeyValuePair<string, string>> more) =>
-        [.. headers.Where(header => !more.Any(other => other.Key.Equals(header.Key, StringComparison.OrdinalIgnoreCase))), .. more];
+        ImmutableArray<KeyValuePair<string, string>> headers,
+        ImmutableArray<KeyValuePair<string, string>> more
+    ) =>
+        [
+            .. headers.Where(header =>
+                !more.Any(other => other.Key.Equals(header.Key, StringComparison.OrdinalIgnoreCase))
+            ),
+            .. more,
+        ];
 
     private static ImmutableArray<KeyValuePair<string, string>> Headers(
-        JsonObject section, string setting, ImmutableArray<string>.Builder notices)
+        JsonObject section,
+        string setting,
+        ImmutableArray<string>.Builder notices
+    )
     {
         var headers = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
         foreach (var (name, value) in section[setting] as JsonObject ?? [])
         {
             var text = TextualForm.Of(value);
-            var usable = name.Length > 0 && name.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c))
+            var usable =
+                name.Length > 0
+                && name.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c))
                 && text.All(c => c is '\t' or (>= ' ' and <= '~'));
             if (usable)
             {
@@ -122,8 +145,10 @@ public sealed record RestApiOptions
             case "productonly":
                 return ServerTokens.ProductOnly;
             default:
-                notices.Add($"restapi.server_tokens = '{text}': expected Minimal, ProductOnly or Original; Original "
-                    + "is used.");
+                notices.Add(
+                    $"restapi.server_tokens = '{text}': expected Minimal, ProductOnly or Original; Original "
+                        + "is used."
+                );
                 return ServerTokens.Original;
         }
     }

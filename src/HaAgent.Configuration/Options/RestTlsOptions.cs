@@ -29,7 +29,8 @@ public sealed record RestTlsOptions(
     string? KeyFilePassword,
     string? AuthorityFile,
     string? Ciphers,
-    ClientVerification VerifyClient)
+    ClientVerification VerifyClient
+)
 {
     /// <param name="section">The <c>restapi</c> section.</param>
     /// <returns>Null: plain HTTP.</returns>
@@ -37,8 +38,13 @@ public sealed record RestTlsOptions(
     internal static RestTlsOptions? Read(JsonObject section)
     {
         var options = new RestTlsOptions(
-            Given(section, "certfile"), Given(section, "keyfile"), Given(section, "keyfile_password"),
-            Given(section, "cafile"), Given(section, "ciphers"), Verification(section));
+            Given(section, "certfile"),
+            Given(section, "keyfile"),
+            Given(section, "keyfile_password"),
+            Given(section, "cafile"),
+            Given(section, "ciphers"),
+            Verification(section)
+        );
         if (options.CertificateFile is not null || options.VerifyClient != ClientVerification.None)
         {
             return options;
@@ -47,8 +53,11 @@ public sealed record RestTlsOptions(
         // cafile alone is valid: clients use it to verify the other members.
         if ((options.KeyFile ?? options.KeyFilePassword ?? options.Ciphers) is not null)
         {
-            throw new ConfigurationException("restapi.certfile", null,
-                "is not set, so the API would use plain HTTP. Set it, or remove the other TLS settings.");
+            throw new ConfigurationException(
+                "restapi.certfile",
+                null,
+                "is not set, so the API would use plain HTTP. Set it, or remove the other TLS settings."
+            );
         }
 
         return null;
@@ -70,7 +79,10 @@ public sealed record RestTlsOptions(
             "optional" => ClientVerification.Optional,
             "required" => ClientVerification.Required,
             _ => throw new ConfigurationException(
-                "restapi.verify_client", ValueParsers.Text(node), "expected none, optional or required."),
+                "restapi.verify_client",
+                ValueParsers.Text(node),
+                "expected none, optional or required."
+            ),
         };
     }
 

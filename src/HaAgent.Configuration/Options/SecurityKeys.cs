@@ -9,8 +9,18 @@ internal static class SecurityKeys
 {
     private static readonly string[] RestKeys =
     [
-        "authentication", "auth", "allowlist", "allowlist_include_members", "verify_client", "certfile", "keyfile",
-        "keyfile_password", "keyfile_password_file", "keyfile_password_credential", "cafile", "ciphers",
+        "authentication",
+        "auth",
+        "allowlist",
+        "allowlist_include_members",
+        "verify_client",
+        "certfile",
+        "keyfile",
+        "keyfile_password",
+        "keyfile_password_file",
+        "keyfile_password_credential",
+        "cafile",
+        "ciphers",
     ];
 
     private static readonly string[] CredentialKeys = ["username", "password", "password_file", "password_credential"];
@@ -18,11 +28,26 @@ internal static class SecurityKeys
     private static readonly string[] AgentKeys = [CommandPolicy.AllowUnauthenticatedKey, CommandPolicy.FromDcsKey];
 
     private static readonly string[] AccessWords =
-        ["allow", "whitelist", "deny", "verif", "key", "pass", "user", "credential", "command"];
+    [
+        "allow",
+        "whitelist",
+        "deny",
+        "verif",
+        "key",
+        "pass",
+        "user",
+        "credential",
+        "command",
+    ];
 
     /// <summary>No other section has keys with these names.</summary>
     private static readonly string[] Restrictions =
-        ["allowlist", "allowlist_include_members", "verify_client", CommandPolicy.FromDcsKey];
+    [
+        "allowlist",
+        "allowlist_include_members",
+        "verify_client",
+        CommandPolicy.FromDcsKey,
+    ];
 
     private static readonly string[] Sections = ["restapi", "haagent"];
 
@@ -56,8 +81,11 @@ internal static class SecurityKeys
         {
             if (LostKey(hidden[section], inline[section]) is { } lost)
             {
-                throw new ConfigurationException($"{section}.{lost}", null,
-                    $"its environment variable has no effect while {inlineName} is set. Move the setting there.");
+                throw new ConfigurationException(
+                    $"{section}.{lost}",
+                    null,
+                    $"its environment variable has no effect while {inlineName} is set. Move the setting there."
+                );
             }
         }
     }
@@ -69,15 +97,19 @@ internal static class SecurityKeys
         var holdsSecurity = Sections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
         if (holdsSecurity && LostKey(earlier, later) is { } lost)
         {
-            throw new ConfigurationException($"{name}.{KeySpelling.NameIn(lost)}", null,
-                $"has no effect, because a second {name} section replaces this one. Merge the two sections.");
+            throw new ConfigurationException(
+                $"{name}.{KeySpelling.NameIn(lost)}",
+                null,
+                $"has no effect, because a second {name} section replaces this one. Merge the two sections."
+            );
         }
     }
 
-    private static string? LostKey(JsonNode? replaced, JsonNode? inForce) => (replaced as JsonObject ?? [])
-        .Where(pair => pair.Value is not null && (inForce as JsonObject)?[pair.Key] is null)
-        .Select(pair => pair.Key)
-        .FirstOrDefault(Resembles);
+    private static string? LostKey(JsonNode? replaced, JsonNode? inForce) =>
+        (replaced as JsonObject ?? [])
+            .Where(pair => pair.Value is not null && (inForce as JsonObject)?[pair.Key] is null)
+            .Select(pair => pair.Key)
+            .FirstOrDefault(Resembles);
 
     /// <summary>Whether a key is a security setting, or was probably meant to be one.</summary>
     private static bool Resembles(string key) =>
@@ -96,11 +128,12 @@ internal static class SecurityKeys
     }
 
     /// <summary>A key that has lost its indentation.</summary>
-    private static bool IsMisplaced(string key, JsonObject restapi) => key switch
-    {
-        "authentication" or "auth" => !restapi.ContainsKey("authentication") && !restapi.ContainsKey("auth"),
-        _ => (RestKeys.Contains(key) || AgentKeys.Contains(key)) && !restapi.ContainsKey(key),
-    };
+    private static bool IsMisplaced(string key, JsonObject restapi) =>
+        key switch
+        {
+            "authentication" or "auth" => !restapi.ContainsKey("authentication") && !restapi.ContainsKey("auth"),
+            _ => (RestKeys.Contains(key) || AgentKeys.Contains(key)) && !restapi.ContainsKey(key),
+        };
 
     /// <summary><c>restapi.allowlist: ...</c>, as the manual names it. In YAML that is one unknown key.</summary>
     private static bool IsDottedPath(string key) =>
@@ -115,7 +148,8 @@ internal static class SecurityKeys
         }
 
         return Restrictions.FirstOrDefault(key =>
-            settings.ContainsKey(key) && !Sections.Any(own => (root[own] as JsonObject)?.ContainsKey(key) == true));
+            settings.ContainsKey(key) && !Sections.Any(own => (root[own] as JsonObject)?.ContainsKey(key) == true)
+        );
     }
 
     private static bool IsMisspeltSection(string key, JsonNode? value) =>
@@ -124,6 +158,10 @@ internal static class SecurityKeys
         && value is JsonObject section
         && section.Any(pair => Resembles(pair.Key));
 
-    private static ConfigurationException Unknown(string path) => new(KeySpelling.NameIn(path), null,
-        "looks like a security setting, but is unknown here. Check its spelling and indentation, or remove it.");
+    private static ConfigurationException Unknown(string path) =>
+        new(
+            KeySpelling.NameIn(path),
+            null,
+            "looks like a security setting, but is unknown here. Check its spelling and indentation, or remove it."
+        );
 }

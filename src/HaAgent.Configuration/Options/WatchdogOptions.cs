@@ -32,15 +32,19 @@ public sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan?
             ModeOf(section["mode"]) ?? WatchdogMode.Off,
             ValueParsers.Text(section["device"]) is { Length: > 0 } device ? device : DefaultDevice,
             margin < 0 ? null : TimeSpan.FromSeconds(Math.Min(margin, int.MaxValue)),
-            ValueParsers.Text(section["driver"]) == "testing");
+            ValueParsers.Text(section["driver"]) == "testing"
+        );
     }
 
     /// <returns>Null: it is none of the known words.</returns>
-    public static WatchdogMode? ModeOf(JsonNode? mode) => mode is null ? WatchdogMode.Automatic : ValueParsers.Text(mode)?.ToLowerInvariant() switch
-    {
-        "off" or "false" or "disable" or "disabled" => WatchdogMode.Off,
-        "automatic" or "auto" => WatchdogMode.Automatic,
-        "required" or "require" => WatchdogMode.Required,
-        _ => null,
-    };
+    public static WatchdogMode? ModeOf(JsonNode? mode) =>
+        mode is null
+            ? WatchdogMode.Automatic
+            : ValueParsers.Text(mode)?.ToLowerInvariant() switch
+            {
+                "off" or "false" or "disable" or "disabled" => WatchdogMode.Off,
+                "automatic" or "auto" => WatchdogMode.Automatic,
+                "required" or "require" => WatchdogMode.Required,
+                _ => null,
+            };
 }

@@ -22,13 +22,19 @@ public static class AgentOptionsRules
     [
         ("citus", "this version does not run Citus clusters. Remove the section, or keep Patroni on these nodes."),
         ("consul", "Consul is planned, but not in this version. Remove the section and give etcd3."),
-        ("exhibitor", OtherStore), ("kubernetes", OtherStore), ("raft", OtherStore), ("zookeeper", OtherStore),
+        ("exhibitor", OtherStore),
+        ("kubernetes", OtherStore),
+        ("raft", OtherStore),
+        ("zookeeper", OtherStore),
     ];
 
     private static readonly (string Path, string Notice)[] Notices =
     [
-        ("bootstrap.users", "User creation is not be supported starting from v4.0.0. "
-            + "Please use \"bootstrap.post_bootstrap\" script to create users."),
+        (
+            "bootstrap.users",
+            "User creation is not be supported starting from v4.0.0. "
+                + "Please use \"bootstrap.post_bootstrap\" script to create users."
+        ),
     ];
 
     public static OptionFindings Check(JsonObject root)
@@ -41,8 +47,11 @@ public static class AgentOptionsRules
             refusals.Add(new ConfigurationException(name, null, remedy));
         }
 
-        notices.AddRange(Notices.Where(setting => Truthy.Is(At(root, setting.Path)))
-            .Select(setting => setting.Path + ": " + setting.Notice));
+        notices.AddRange(
+            Notices
+                .Where(setting => Truthy.Is(At(root, setting.Path)))
+                .Select(setting => setting.Path + ": " + setting.Notice)
+        );
         Store(root, notices);
         Watchdog(root, notices);
         Bootstrap(root, refusals, notices);
@@ -59,8 +68,10 @@ public static class AgentOptionsRules
         notices.Add("etcd: this section is served through etcd's v3 protocol, as if it were named etcd3. Name it so.");
         if (DcsSections.IsGiven(root, "etcd3"))
         {
-            notices.Add("etcd3: the section etcd is there too and comes first by name; etcd3 is not used. Remove one "
-                + "of them.");
+            notices.Add(
+                "etcd3: the section etcd is there too and comes first by name; etcd3 is not used. Remove one "
+                    + "of them."
+            );
         }
     }
 
@@ -68,26 +79,36 @@ public static class AgentOptionsRules
     {
         if (root["watchdog"] is JsonObject section && WatchdogOptions.ModeOf(section["mode"]) is null)
         {
-            notices.Add($"watchdog.mode = '{TextualForm.Of(section["mode"])}': expected off, automatic or required; off is used.");
+            notices.Add(
+                $"watchdog.mode = '{TextualForm.Of(section["mode"])}': expected off, automatic or required; off is used."
+            );
         }
     }
 
     private static void Bootstrap(
-        JsonObject root, ImmutableArray<ConfigurationException>.Builder refusals,
-        ImmutableArray<string>.Builder notices)
+        JsonObject root,
+        ImmutableArray<ConfigurationException>.Builder refusals,
+        ImmutableArray<string>.Builder notices
+    )
     {
         if (At(root, "bootstrap.dcs") is not JsonObject dcs)
         {
             return;
         }
 
-        foreach (var found in UnsupportedSettings.In(dcs, OperatorCommands.Read(dcs["postgresql"] as JsonObject ?? [], null, [])))
+        foreach (
+            var found in UnsupportedSettings.In(
+                dcs,
+                OperatorCommands.Read(dcs["postgresql"] as JsonObject ?? [], null, [])
+            )
+        )
         {
             var path = "bootstrap.dcs." + found.Name;
             if (found.EndangersCommits)
             {
                 refusals.Add(
-                    new ConfigurationException(path, found.Value, "this version cannot honour it. Remove it."));
+                    new ConfigurationException(path, found.Value, "this version cannot honour it. Remove it.")
+                );
             }
             else
             {

@@ -21,8 +21,12 @@ public static class ConfigurationValidator
 {
     private static readonly (string Name, long Smallest, long Largest)[] ControlledRanges =
     [
-        ("max_connections", 1, 262143), ("max_locks_per_transaction", 10, 2147483647), ("max_prepared_transactions", 0, 262143),
-        ("max_replication_slots", 0, 262143), ("max_wal_senders", 0, 262143), ("max_worker_processes", 0, 262143),
+        ("max_connections", 1, 262143),
+        ("max_locks_per_transaction", 10, 2147483647),
+        ("max_prepared_transactions", 0, 262143),
+        ("max_replication_slots", 0, 262143),
+        ("max_wal_senders", 0, 262143),
+        ("max_worker_processes", 0, 262143),
     ];
 
     /// <param name="configuration">As loaded.</param>
@@ -31,7 +35,11 @@ public static class ConfigurationValidator
     /// <param name="stop">Gives up.</param>
     /// <returns>Nothing when all is well.</returns>
     public static async Task<ImmutableArray<string>> ValidateAsync(
-        LocalConfiguration configuration, string searchPath, bool ignoreListenPort, CancellationToken stop)
+        LocalConfiguration configuration,
+        string searchPath,
+        bool ignoreListenPort,
+        CancellationToken stop
+    )
     {
         var validation = new Validation(configuration.Root, ignoreListenPort, stop);
         Global(validation);
@@ -62,18 +70,28 @@ public static class ConfigurationValidator
 
         // What else is wrong with a value that nobody has filled in is no news.
         var placeholders = Placeholder.PathsIn(configuration.Root);
-        return [.. validation.Lines.Where(line => !placeholders.Any(path => line.StartsWith(path + " " + Placeholder.Text, StringComparison.Ordinal)))];
+        return
+        [
+            .. validation.Lines.Where(line =>
+                !placeholders.Any(path => line.StartsWith(path + " " + Placeholder.Text, StringComparison.Ordinal))
+            ),
+        ];
     }
 
     /// <summary>Whether one of these lines is about the setting of a mistake that was found elsewhere.</summary>
-    public static bool IsReported(ImmutableArray<string> lines, ConfigurationException mistake) => Validation.IsReported(lines, mistake);
+    public static bool IsReported(ImmutableArray<string> lines, ConfigurationException mistake) =>
+        Validation.IsReported(lines, mistake);
 
     /// <summary>A start reads the certificates and keys, and ends when it cannot.</summary>
     private static void TlsFiles(Validation v)
     {
         try
         {
-            TlsFilesCheck.Run(RestApiOptions.Read(v.Root).Tls, CtlOptions.Read(v.Root), ImmutableArray.CreateBuilder<string>());
+            TlsFilesCheck.Run(
+                RestApiOptions.Read(v.Root).Tls,
+                CtlOptions.Read(v.Root),
+                ImmutableArray.CreateBuilder<string>()
+            );
         }
         catch (ConfigurationException mistake)
         {
@@ -120,8 +138,9 @@ public static class ConfigurationValidator
         {
             null => null,
             JsonArray { Count: 0 } => "should contain at least one item",
-            JsonArray list => list.All(IsLogAttribute) ? null : "each item should be a string or a dictionary with "
-                + "string values",
+            JsonArray list => list.All(IsLogAttribute)
+                ? null
+                : "each item should be a string or a dictionary with " + "string values",
             { } other => other.GetValueKind() == JsonValueKind.String ? null : "Should be a string or a list",
         };
         if (problem is not null)
@@ -130,9 +149,10 @@ public static class ConfigurationValidator
         }
     }
 
-    private static bool IsLogAttribute(JsonNode? item) => item is JsonObject map
-        ? map.All(pair => pair.Value?.GetValueKind() == JsonValueKind.String)
-        : item?.GetValueKind() == JsonValueKind.String;
+    private static bool IsLogAttribute(JsonNode? item) =>
+        item is JsonObject map
+            ? map.All(pair => pair.Value?.GetValueKind() == JsonValueKind.String)
+            : item?.GetValueKind() == JsonValueKind.String;
 
     private static void Bootstrap(Validation v)
     {

@@ -9,7 +9,15 @@ public static class DcsSections
 {
     /// <summary>Every store that Patroni knows: those not in <see cref="Supported"/> are refused by name.</summary>
     public static readonly ImmutableArray<string> Known =
-        ["consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper"];
+    [
+        "consul",
+        "etcd",
+        "etcd3",
+        "exhibitor",
+        "kubernetes",
+        "raft",
+        "zookeeper",
+    ];
 
     public static readonly ImmutableArray<string> Supported = ["etcd", "etcd3"];
 
@@ -22,10 +30,15 @@ public static class DcsSections
     /// <summary>The first supported section by name, for the command line.</summary>
     /// <exception cref="ConfigurationException">There is none: it says which there is instead, and what to do.</exception>
     public static (string Name, JsonObject Section) Choose(JsonObject root) =>
-        Find(root) ?? throw ConfigurationException.WithText(
-            "etcd3", null,
+        Find(root)
+        ?? throw ConfigurationException.WithText(
+            "etcd3",
+            null,
             "Can not find suitable configuration of distributed configuration store\nAvailable implementations: "
-            + string.Join(", ", Supported) + "\n" + Advice(root));
+                + string.Join(", ", Supported)
+                + "\n"
+                + Advice(root)
+        );
 
     private static string Advice(JsonObject root)
     {

@@ -8,7 +8,11 @@ internal static class FolderRules
     public static void Check(Validation v)
     {
         // The agent never makes the folder of its log.
-        if (v.At("log.dir") is { } log && v.Text("log.dir") is { Length: > 0 } directory && Problem(directory) is { } missing)
+        if (
+            v.At("log.dir") is { } log
+            && v.Text("log.dir") is { Length: > 0 } directory
+            && Problem(directory) is { } missing
+        )
         {
             v.Add("log.dir", log, missing);
         }
@@ -19,8 +23,12 @@ internal static class FolderRules
 
     private static void CheckCreatable(Validation v, string setting)
     {
-        if (v.At(setting) is { } node && v.Text(setting) is { Length: > 0 } asked && !MayBeMade(asked)
-            && Problem(asked) is { } problem)
+        if (
+            v.At(setting) is { } node
+            && v.Text(setting) is { Length: > 0 } asked
+            && !MayBeMade(asked)
+            && Problem(asked) is { } problem
+        )
         {
             v.Add(setting, node, problem);
         }
@@ -28,8 +36,10 @@ internal static class FolderRules
 
     private static string? Problem(string directory) =>
         File.Exists(directory) ? $"'{directory}' is not a directory."
-        : !Directory.Exists(directory) ? $"Directory '{directory}' does not exist. Create it, and give it to the user that the agent runs as."
-        : !UnixFile.MayCreateIn(directory) ? $"This user may not write to '{directory}'. Give it to the user that the agent runs as."
+        : !Directory.Exists(directory)
+            ? $"Directory '{directory}' does not exist. Create it, and give it to the user that the agent runs as."
+        : !UnixFile.MayCreateIn(directory)
+            ? $"This user may not write to '{directory}'. Give it to the user that the agent runs as."
         : null;
 
     /// <summary>It is not there, and this user may create it.</summary>

@@ -11,7 +11,9 @@ public static class LocalRules
 {
     private static readonly (string Setting, int? DefaultPort)[] PublishedAddresses =
     [
-        ("restapi.connect_address", null), ("postgresql.connect_address", 5432), ("postgresql.proxy_address", 5432),
+        ("restapi.connect_address", null),
+        ("postgresql.connect_address", 5432),
+        ("postgresql.proxy_address", 5432),
     ];
 
     /// <summary>Checks a configuration that is to replace the one in force. It does not use the network.</summary>
@@ -28,10 +30,12 @@ public static class LocalRules
 
     /// <summary>The errors in all sections.</summary>
     internal static IEnumerable<ConfigurationException> AgentErrors(JsonObject root) =>
-    [
-        .. ClientErrors(root), .. SettingTypes.CheckAgent(root), .. SecurityRules.CheckAgent(root),
-        .. AddressErrors(root),
-    ];
+        [
+            .. ClientErrors(root),
+            .. SettingTypes.CheckAgent(root),
+            .. SecurityRules.CheckAgent(root),
+            .. AddressErrors(root),
+        ];
 
     internal static void ThrowFirst(IEnumerable<ConfigurationException> errors)
     {

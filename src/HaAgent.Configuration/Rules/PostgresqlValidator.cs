@@ -10,7 +10,15 @@ namespace HaAgent.Configuration.Rules;
 /// <summary>The part of <c>--validate-config</c> about the local server: addresses, binaries, data directory.</summary>
 internal static class PostgresqlValidator
 {
-    private static readonly string[] Tools = ["pg_ctl", "initdb", "pg_controldata", "pg_basebackup", "postgres", "pg_isready"];
+    private static readonly string[] Tools =
+    [
+        "pg_ctl",
+        "initdb",
+        "pg_controldata",
+        "pg_basebackup",
+        "postgres",
+        "pg_isready",
+    ];
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -35,8 +43,14 @@ internal static class PostgresqlValidator
         }
 
         v.Integer("postgresql.pg_ctl_timeout", smallest: 0);
-        v.Bools("postgresql.", "use_unix_socket", "use_unix_socket_repl", "use_pg_rewind",
-            "remove_data_directory_on_rewind_failure", "remove_data_directory_on_diverged_timelines");
+        v.Bools(
+            "postgresql.",
+            "use_unix_socket",
+            "use_unix_socket_repl",
+            "use_pg_rewind",
+            "remove_data_directory_on_rewind_failure",
+            "remove_data_directory_on_diverged_timelines"
+        );
         _ = v.Map("postgresql.callbacks");
         Commands(v, "postgresql", searchPath);
         Commands(v, "bootstrap.dcs.postgresql", searchPath);
@@ -96,7 +110,9 @@ internal static class PostgresqlValidator
             return;
         }
 
-        foreach (var mistake in OperatorCommands.Mistakes(commands, section + ".", program => IsProgram(program, searchPath)))
+        foreach (
+            var mistake in OperatorCommands.Mistakes(commands, section + ".", program => IsProgram(program, searchPath))
+        )
         {
             v.Add(mistake);
         }
@@ -124,9 +140,12 @@ internal static class PostgresqlValidator
         }
     }
 
-    private static bool IsProgram(string name, string searchPath) => name.Contains('/', StringComparison.Ordinal)
-        ? UnixFile.IsExecutable(name)
-        : searchPath.Split(':', StringSplitOptions.RemoveEmptyEntries).Any(folder => UnixFile.IsExecutable(Path.Combine(folder, name)));
+    private static bool IsProgram(string name, string searchPath) =>
+        name.Contains('/', StringComparison.Ordinal)
+            ? UnixFile.IsExecutable(name)
+            : searchPath
+                .Split(':', StringSplitOptions.RemoveEmptyEntries)
+                .Any(folder => UnixFile.IsExecutable(Path.Combine(folder, name)));
 
     private static void Authentication(Validation v)
     {
@@ -156,9 +175,13 @@ internal static class PostgresqlValidator
         _ = v.Map("postgresql.bin_name");
         if (directory.Length > 0 && !Directory.Exists(directory))
         {
-            v.Add("postgresql.bin_dir", section["bin_dir"],
-                File.Exists(directory) ? $"'{directory}' is not a directory." : $"Directory '{directory}' does not "
-                    + "exist.");
+            v.Add(
+                "postgresql.bin_dir",
+                section["bin_dir"],
+                File.Exists(directory)
+                    ? $"'{directory}' is not a directory."
+                    : $"Directory '{directory}' does not " + "exist."
+            );
             return null;
         }
 
@@ -167,8 +190,11 @@ internal static class PostgresqlValidator
         {
             var ownName = (section["bin_name"] as JsonObject)?[tool];
             var name = ValueParsers.Text(ownName) is { Length: > 0 } given ? given : tool;
-            var found = (directory.Length > 0 ? [directory] : searchPath.Split(':', StringSplitOptions.RemoveEmptyEntries))
-                .Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists);
+            var found = (
+                directory.Length > 0 ? [directory] : searchPath.Split(':', StringSplitOptions.RemoveEmptyEntries)
+            )
+                .Select(folder => Path.Combine(folder, name))
+                .FirstOrDefault(File.Exists);
             if (found is null)
             {
                 var path = ownName is null ? "postgresql.bin_dir" : $"postgresql.bin_name.{tool}";
@@ -190,7 +216,8 @@ internal static class PostgresqlValidator
             return;
         }
 
-        var problem = directory.Length == 0 ? "is an empty string"
+        var problem =
+            directory.Length == 0 ? "is an empty string"
             : File.Exists(directory) ? "is not a directory"
             : !Directory.Exists(directory) ? null
             : await ContentProblemAsync(directory, postgres, v.Stop);
@@ -242,13 +269,15 @@ internal static class PostgresqlValidator
         deadline.CancelAfter(Patience);
         try
         {
-            using var process = Process.Start(new ProcessStartInfo(postgres, ["--version"])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-                UseShellExecute = false,
-                Environment = { ["LC_ALL"] = "C" },
-            });
+            using var process = Process.Start(
+                new ProcessStartInfo(postgres, ["--version"])
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                    UseShellExecute = false,
+                    Environment = { ["LC_ALL"] = "C" },
+                }
+            );
             var output = process is null ? "" : await process.StandardOutput.ReadToEndAsync(deadline.Token);
             var words = output.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             var number = words.FirstOrDefault(word => char.IsAsciiDigit(word[0]));

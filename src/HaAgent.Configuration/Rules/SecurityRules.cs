@@ -10,40 +10,58 @@ internal static class SecurityRules
 {
     private static readonly string[] EtcdKeys =
     [
-        .. DcsSections.AddressKeys, .. DcsSections.SrvAliases, "port", "use_proxies", "version_prefix", "protocol",
-        "cacert", "cert", "key", "username", .. SecretFiles.Forms("password"),
+        .. DcsSections.AddressKeys,
+        .. DcsSections.SrvAliases,
+        "port",
+        "use_proxies",
+        "version_prefix",
+        "protocol",
+        "cacert",
+        "cert",
+        "key",
+        "username",
+        .. SecretFiles.Forms("password"),
     ];
 
     private static readonly string[] CtlKeys =
     [
-        "authentication", "auth", "insecure", "cacert", "certfile", "keyfile", .. SecretFiles.Forms("keyfile_password"),
+        "authentication",
+        "auth",
+        "insecure",
+        "cacert",
+        "certfile",
+        "keyfile",
+        .. SecretFiles.Forms("keyfile_password"),
     ];
 
     /// <summary>For the sections that both the agent and <c>haagentctl</c> use.</summary>
     public static IEnumerable<ConfigurationException> CheckClient(JsonObject root) =>
-    [
-        .. MisspelledSections(root, "", "ctl"),
-        .. UnknownKeys(root, "etcd", EtcdKeys),
-        .. UnknownKeys(root, "etcd3", EtcdKeys),
-        .. UnknownKeys(root, "ctl", CtlKeys),
-        .. UnknownKeys(root, "ctl.authentication", ["username", .. SecretFiles.Forms("password")]),
-    ];
+        [
+            .. MisspelledSections(root, "", "ctl"),
+            .. UnknownKeys(root, "etcd", EtcdKeys),
+            .. UnknownKeys(root, "etcd3", EtcdKeys),
+            .. UnknownKeys(root, "ctl", CtlKeys),
+            .. UnknownKeys(root, "ctl.authentication", ["username", .. SecretFiles.Forms("password")]),
+        ];
 
     /// <summary>For the sections that only the agent uses.</summary>
     public static IEnumerable<ConfigurationException> CheckAgent(JsonObject root) =>
-    [
-        .. MisspelledSections(root, "", "haagent"),
-        .. MisspelledSections(root["postgresql"] as JsonObject, "postgresql.", "authentication"),
-        .. UnknownKeys(root, "postgresql.authentication", Credentials.Users),
-        .. Users(root).SelectMany(user => UnknownKeys(root, user.Path, Credentials.Keys)),
-        .. Users(root).SelectMany(user => IneffectiveTls(user.Path, user.Section)),
-    ];
+        [
+            .. MisspelledSections(root, "", "haagent"),
+            .. MisspelledSections(root["postgresql"] as JsonObject, "postgresql.", "authentication"),
+            .. UnknownKeys(root, "postgresql.authentication", Credentials.Users),
+            .. Users(root).SelectMany(user => UnknownKeys(root, user.Path, Credentials.Keys)),
+            .. Users(root).SelectMany(user => IneffectiveTls(user.Path, user.Section)),
+        ];
 
     /// <summary>Settings that work as in libpq, but protect less than they seem to.</summary>
-    public static IEnumerable<string> Notices(JsonObject root) => Users(root)
-        .Where(user => Truthy.Is(user.Section["sslrootcert"]) && !RequiresTls(user.Section))
-        .Select(user => $"{user.Path}.sslrootcert: this sslmode also accepts a server without TLS, so the CA protects "
-            + "nothing. Set sslmode to verify-full or verify-ca.");
+    public static IEnumerable<string> Notices(JsonObject root) =>
+        Users(root)
+            .Where(user => Truthy.Is(user.Section["sslrootcert"]) && !RequiresTls(user.Section))
+            .Select(user =>
+                $"{user.Path}.sslrootcert: this sslmode also accepts a server without TLS, so the CA protects "
+                + "nothing. Set sslmode to verify-full or verify-ca."
+            );
 
     private static IEnumerable<(string Path, JsonObject Section)> Users(JsonObject root)
     {
@@ -70,14 +88,20 @@ internal static class SecurityRules
         // If these files are missing, libpq skips the check without an error.
         if (mode == "require" && MissingFile(user, "sslrootcert") is { } root and not "system")
         {
-            yield return new($"{path}.sslrootcert", root,
-                "there is no such file, so the server would not be verified. Correct the path.");
+            yield return new(
+                $"{path}.sslrootcert",
+                root,
+                "there is no such file, so the server would not be verified. Correct the path."
+            );
         }
 
         if (RequiresTls(user) && MissingFile(user, "sslcrl") is { } revocations)
         {
-            yield return new($"{path}.sslcrl", revocations,
-                "there is no such file, so revoked certificates would be accepted. Correct the path.");
+            yield return new(
+                $"{path}.sslcrl",
+                revocations,
+                "there is no such file, so revoked certificates would be accepted. Correct the path."
+            );
         }
     }
 
@@ -96,10 +120,14 @@ internal static class SecurityRules
     }
 
     private static IEnumerable<ConfigurationException> MisspelledSections(
-        JsonObject? parent, string prefix, string name) => (parent ?? [])
-        .Where(pair => pair.Key != name && pair.Value is JsonObject { Count: > 0 })
-        .Where(pair => KeySpelling.Correct(pair.Key, [name]) is not null)
-        .Select(pair => Unknown(prefix, pair.Key, [name]));
+        JsonObject? parent,
+        string prefix,
+        string name
+    ) =>
+        (parent ?? [])
+            .Where(pair => pair.Key != name && pair.Value is JsonObject { Count: > 0 })
+            .Where(pair => KeySpelling.Correct(pair.Key, [name]) is not null)
+            .Select(pair => Unknown(prefix, pair.Key, [name]));
 
     private static ConfigurationException Unknown(string prefix, string key, string[] known)
     {
@@ -110,8 +138,12 @@ internal static class SecurityRules
             return new(setting, null, "a colon and a space must follow the name of a setting.");
         }
 
-        return new(setting, null, KeySpelling.Correct(key, known) is { } meant
-            ? $"is not a setting. Did you mean {meant}?"
-            : $"is not a setting, and would have no effect. Remove it, or use one of: {string.Join(", ", known)}.");
+        return new(
+            setting,
+            null,
+            KeySpelling.Correct(key, known) is { } meant
+                ? $"is not a setting. Did you mean {meant}?"
+                : $"is not a setting, and would have no effect. Remove it, or use one of: {string.Join(", ", known)}."
+        );
     }
 }

@@ -8,9 +8,21 @@ internal static class Sockets
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    public enum Resolution { Resolved, DoesNotExist, Unknown }
+    public enum Resolution
+    {
+        Resolved,
+        DoesNotExist,
+        Unknown,
+    }
 
-    public enum PortState { Free, Taken, NotAllowed, NotOurAddress, Unknown }
+    public enum PortState
+    {
+        Free,
+        Taken,
+        NotAllowed,
+        NotOurAddress,
+        Unknown,
+    }
 
     public static bool IsAnyAddress(string host) => host is "" or "*" or "0.0.0.0" or "::";
 

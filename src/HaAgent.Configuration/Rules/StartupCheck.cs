@@ -94,8 +94,14 @@ public static class StartupCheck
                 continue;
             }
 
-            var isSeconds = node.GetValueKind() is JsonValueKind.Number or JsonValueKind.String
-                && int.TryParse(ValueParsers.Text(node), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
+            var isSeconds =
+                node.GetValueKind() is JsonValueKind.Number or JsonValueKind.String
+                && int.TryParse(
+                    ValueParsers.Text(node),
+                    NumberStyles.None,
+                    CultureInfo.InvariantCulture,
+                    out var seconds
+                )
                 && seconds > 0;
             if (!isSeconds)
             {
@@ -104,17 +110,29 @@ public static class StartupCheck
         }
     }
 
-    private static async Task StoreAsync(JsonObject root, ImmutableArray<string>.Builder notices, CancellationToken stop)
+    private static async Task StoreAsync(
+        JsonObject root,
+        ImmutableArray<string>.Builder notices,
+        CancellationToken stop
+    )
     {
         if (DcsSections.Find(root) is not var (name, section))
         {
-            throw new ConfigurationException("etcd3", null, "is not set. Give the addresses of etcd, e.g. etcd3: "
-                + "{hosts: [10.0.0.1:2379]}.");
+            throw new ConfigurationException(
+                "etcd3",
+                null,
+                "is not set. Give the addresses of etcd, e.g. etcd3: " + "{hosts: [10.0.0.1:2379]}."
+            );
         }
 
-        var key = DcsSections.AddressKeys.Concat(DcsSections.SrvAliases).FirstOrDefault(address => Truthy.Is(section[address]))
-            ?? throw new ConfigurationException(name, null, "holds no address. Give one of hosts, host, url, proxy "
-                + "or srv.");
+        var key = DcsSections
+            .AddressKeys.Concat(DcsSections.SrvAliases)
+            .FirstOrDefault(address => Truthy.Is(section[address]))
+            ?? throw new ConfigurationException(
+                name,
+                null,
+                "holds no address. Give one of hosts, host, url, proxy " + "or srv."
+            );
         if (key is not ("proxy" or "url" or "hosts" or "host"))
         {
             return; // DNS names them, and may do so later
@@ -134,17 +152,25 @@ public static class StartupCheck
         if (missing.Count == hosts.Count && !ServerMayRun(root))
         {
             // A URL may hold a password, so only plain addresses are repeated.
-            throw new ConfigurationException(path, key is "hosts" or "host" ? TextualForm.Of(section[key]) : null,
-                NoSuchHost(string.Join(", ", missing)));
+            throw new ConfigurationException(
+                path,
+                key is "hosts" or "host" ? TextualForm.Of(section[key]) : null,
+                NoSuchHost(string.Join(", ", missing))
+            );
         }
 
-        notices.AddRange(missing.Select(host => $"{path}: the host {host} does not exist: its name cannot be "
-            + "resolved."));
+        notices.AddRange(
+            missing.Select(host => $"{path}: the host {host} does not exist: its name cannot be " + "resolved.")
+        );
     }
 
     private static async Task HostsAsync(
-        JsonObject root, RestApiOptions restapi, string postgresqlHosts, ImmutableArray<string>.Builder notices,
-        CancellationToken stop)
+        JsonObject root,
+        RestApiOptions restapi,
+        string postgresqlHosts,
+        ImmutableArray<string>.Builder notices,
+        CancellationToken stop
+    )
     {
         var asked = new List<(string Path, string Host)> { ("restapi.listen", restapi.ListenHost) };
         asked.AddRange(postgresqlHosts.Split(',').Select(host => ("postgresql.listen", host)));
@@ -152,7 +178,9 @@ public static class StartupCheck
         {
             if (Truthy.Is(Node(root, path)))
             {
-                asked.Add((path, Address(root, path, path.StartsWith("restapi", StringComparison.Ordinal) ? null : 5432).Host));
+                asked.Add(
+                    (path, Address(root, path, path.StartsWith("restapi", StringComparison.Ordinal) ? null : 5432).Host)
+                );
             }
         }
 
@@ -172,14 +200,22 @@ public static class StartupCheck
     }
 
     private static async Task PortsAsync(
-        LocalConfiguration configuration, RestApiOptions restapi, (string Host, int Port) postgresql, CancellationToken stop)
+        LocalConfiguration configuration,
+        RestApiOptions restapi,
+        (string Host, int Port) postgresql,
+        CancellationToken stop
+    )
     {
         var state = await Sockets.ProbeAsync(restapi.ListenHost, restapi.ListenPort, stop);
         if (Explained(state, restapi.ListenPort) is { } why)
         {
-            throw ConfigurationException.WithText("restapi.listen", configuration.Text("restapi.listen"),
-                FormattableString.Invariant($"Couldn't start a service on '{restapi.ListenHost}:{restapi.ListenPort}', ")
-                + $"please check your `restapi.listen` configuration: {why}");
+            throw ConfigurationException.WithText(
+                "restapi.listen",
+                configuration.Text("restapi.listen"),
+                FormattableString.Invariant(
+                    $"Couldn't start a service on '{restapi.ListenHost}:{restapi.ListenPort}', "
+                ) + $"please check your `restapi.listen` configuration: {why}"
+            );
         }
 
         // A server that runs already, ours from before, holds its port by right.
@@ -205,15 +241,19 @@ public static class StartupCheck
     private static bool ServerMayRun(JsonObject root) =>
         File.Exists(Path.Combine(ValueParsers.Text(Node(root, "postgresql.data_dir")) ?? "", "postmaster.pid"));
 
-    private static string? Explained(Sockets.PortState state, int port) => state switch
-    {
-        Sockets.PortState.Taken => FormattableString.Invariant(
-            $"port {port} is already in use by another process. Stop that one, or choose another port."),
-        Sockets.PortState.NotAllowed => FormattableString.Invariant(
-            $"this user may not listen on port {port}. Choose one above 1023."),
-        Sockets.PortState.NotOurAddress => "this host has no such address. Give one that it has, or 0.0.0.0 for all.",
-        _ => null,
-    };
+    private static string? Explained(Sockets.PortState state, int port) =>
+        state switch
+        {
+            Sockets.PortState.Taken => FormattableString.Invariant(
+                $"port {port} is already in use by another process. Stop that one, or choose another port."
+            ),
+            Sockets.PortState.NotAllowed => FormattableString.Invariant(
+                $"this user may not listen on port {port}. Choose one above 1023."
+            ),
+            Sockets.PortState.NotOurAddress =>
+                "this host has no such address. Give one that it has, or 0.0.0.0 for all.",
+            _ => null,
+        };
 
     private static JsonNode? Node(JsonObject root, string path)
     {

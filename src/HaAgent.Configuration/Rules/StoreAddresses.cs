@@ -14,7 +14,10 @@ internal static class StoreAddresses
         if (key is "url" or "proxy")
         {
             var url = ValueParsers.Text(section[key]);
-            return Uri.TryCreate(url, UriKind.Absolute, out var uri) && uri.Scheme is "http" or "https" && uri.Host.Length > 0
+            return
+                Uri.TryCreate(url, UriKind.Absolute, out var uri)
+                && uri.Scheme is "http" or "https"
+                && uri.Host.Length > 0
                 ? [(uri.Host.Trim('[', ']'), uri.IsDefaultPort ? DefaultPort : uri.Port)]
                 : throw new ConfigurationException(path, null, "expected a URL such as http://10.0.0.1:2379.");
         }
@@ -23,13 +26,25 @@ internal static class StoreAddresses
         var hosts = key == "host" ? [ValueParsers.Text(section[key]) ?? ""] : ValueParsers.List(section[key]);
         if (hosts.Count == 0)
         {
-            throw new ConfigurationException(path, TextualForm.Of(section[key]), "holds no address. Give a list such "
-                + "as [10.0.0.1:2379].");
+            throw new ConfigurationException(
+                path,
+                TextualForm.Of(section[key]),
+                "holds no address. Give a list such " + "as [10.0.0.1:2379]."
+            );
         }
 
-        return [.. hosts.Select(text => ValueParsers.HostAndPort(text, port) is { Host.Length: > 0 } address
-            && !address.Host.Contains('@', StringComparison.Ordinal)
-            ? address
-            : throw new ConfigurationException(path, text, "expected <HOST>:<PORT> with a port from 1 to 65535."))];
+        return
+        [
+            .. hosts.Select(text =>
+                ValueParsers.HostAndPort(text, port) is { Host.Length: > 0 } address
+                && !address.Host.Contains('@', StringComparison.Ordinal)
+                    ? address
+                    : throw new ConfigurationException(
+                        path,
+                        text,
+                        "expected <HOST>:<PORT> with a port from 1 to 65535."
+                    )
+            ),
+        ];
     }
 }

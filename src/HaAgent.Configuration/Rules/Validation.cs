@@ -39,9 +39,18 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
     }
 
     /// <summary>Whether one of the lines is about the setting of this mistake.</summary>
-    public static bool IsReported(IEnumerable<string> lines, ConfigurationException mistake) => lines.Any(line =>
-        line == mistake.Message || (mistake.Setting is { } setting && (line.StartsWith(setting + " ", StringComparison.Ordinal)
-            || line.StartsWith(setting + ":", StringComparison.Ordinal) || line.StartsWith(setting + ".", StringComparison.Ordinal))));
+    public static bool IsReported(IEnumerable<string> lines, ConfigurationException mistake) =>
+        lines.Any(line =>
+            line == mistake.Message
+            || (
+                mistake.Setting is { } setting
+                && (
+                    line.StartsWith(setting + " ", StringComparison.Ordinal)
+                    || line.StartsWith(setting + ":", StringComparison.Ordinal)
+                    || line.StartsWith(setting + ".", StringComparison.Ordinal)
+                )
+            )
+        );
 
     public JsonNode? At(string path)
     {
@@ -161,19 +170,29 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
             return;
         }
 
-        if (ValueParsers.HostAndPort(text, defaultPort) is not ({ Length: > 0 } host, _)
-            || host.AsSpan().ContainsAny(',', '@'))
+        if (
+            ValueParsers.HostAndPort(text, defaultPort) is not ({ Length: > 0 } host, _)
+            || host.AsSpan().ContainsAny(',', '@')
+        )
         {
             Add(path, At(path), "didn't pass validation: contains a wrong value");
         }
         else if (NotForPeers.Contains(host))
         {
-            Add(path, At(path), "didn't pass validation: must not contain "
-                + string.Join(", ", NotForPeers.Select(name => $"\"{name}\"")));
+            Add(
+                path,
+                At(path),
+                "didn't pass validation: must not contain "
+                    + string.Join(", ", NotForPeers.Select(name => $"\"{name}\""))
+            );
         }
         else if (await Sockets.ResolveAsync(host, stop) == Sockets.Resolution.DoesNotExist)
         {
-            Add(path, At(path), $"didn't pass validation: the host {host} does not exist: its name cannot be resolved.");
+            Add(
+                path,
+                At(path),
+                $"didn't pass validation: the host {host} does not exist: its name cannot be resolved."
+            );
         }
     }
 
@@ -206,7 +225,11 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
             }
             else if (!ignoreListenPort && await Sockets.ProbeAsync(host, port, stop) == Sockets.PortState.Taken)
             {
-                Add(path, At(path), FormattableString.Invariant($"didn't pass validation: Port {port} is already in use."));
+                Add(
+                    path,
+                    At(path),
+                    FormattableString.Invariant($"didn't pass validation: Port {port} is already in use.")
+                );
             }
         }
     }
@@ -215,8 +238,10 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
     public async Task ReachableAsync(string path, JsonNode? node, int defaultPort)
     {
         var text = ValueParsers.Text(node);
-        if (ValueParsers.HostAndPort(text, defaultPort) is not ({ Length: > 0 } host, var port)
-            || host.Contains('@', StringComparison.Ordinal))
+        if (
+            ValueParsers.HostAndPort(text, defaultPort) is not ({ Length: > 0 } host, var port)
+            || host.Contains('@', StringComparison.Ordinal)
+        )
         {
             Add(path, node, "didn't pass validation: contains a wrong value");
         }

@@ -53,21 +53,31 @@ public static class MemberTls
     {
         var options = new SslClientAuthenticationOptions
         {
-            CertificateChainPolicy = Trusting(verifies ? settings.CaCertificateFile : null, settings.CaSetting, trustsSystem: verifies),
+            CertificateChainPolicy = Trusting(
+                verifies ? settings.CaCertificateFile : null,
+                settings.CaSetting,
+                trustsSystem: verifies
+            ),
         };
         if (settings.CertificateFile is { } certificate)
         {
             var own = PemFiles.WithKey("ctl", certificate, settings.KeyFile, settings.KeyFilePassword);
-            options.ClientCertificateContext = SslStreamCertificateContext.Create(own.Certificate, own.Intermediates, offline: true);
+            options.ClientCertificateContext = SslStreamCertificateContext.Create(
+                own.Certificate,
+                own.Intermediates,
+                offline: true
+            );
         }
 
         if (!checksName)
         {
             var forgiven = verifies
                 ? SslPolicyErrors.RemoteCertificateNameMismatch
-                : SslPolicyErrors.RemoteCertificateChainErrors | SslPolicyErrors.RemoteCertificateNameMismatch
+                : SslPolicyErrors.RemoteCertificateChainErrors
+                    | SslPolicyErrors.RemoteCertificateNameMismatch
                     | SslPolicyErrors.RemoteCertificateNotAvailable;
-            options.RemoteCertificateValidationCallback = (_, _, _, errors) => (errors & ~forgiven) == SslPolicyErrors.None;
+            options.RemoteCertificateValidationCallback = (_, _, _, errors) =>
+                (errors & ~forgiven) == SslPolicyErrors.None;
         }
 
         return options;
@@ -79,7 +89,11 @@ public static class MemberTls
     /// </summary>
     private static X509ChainPolicy Trusting(string? authorities, string setting, bool trustsSystem)
     {
-        var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+        var policy = new X509ChainPolicy
+        {
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
         if (authorities is not null)
         {
             var trusted = PemFiles.Certificates(setting, authorities);

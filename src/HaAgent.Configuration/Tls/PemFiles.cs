@@ -22,18 +22,27 @@ public static class PemFiles
         // Each file once: it may be replaced at any moment.
         var certificatePem = ReadText($"{section}.certfile", certificateFile);
         var all = Parse($"{section}.certfile", certificateFile, certificatePem);
-        var (keySetting, keyPath) = keyFile is null ? ($"{section}.certfile", certificateFile) : ($"{section}.keyfile", keyFile);
+        var (keySetting, keyPath) = keyFile is null
+            ? ($"{section}.certfile", certificateFile)
+            : ($"{section}.keyfile", keyFile);
         var keyPem = keyFile is null ? certificatePem : ReadText(keySetting, keyPath);
         var isEncrypted = keyPem.Contains(EncryptedKey, StringComparison.Ordinal);
         if (isEncrypted && password is null)
         {
-            throw new ConfigurationException(keySetting, keyPath, $"the private key is encrypted. Give its password in {section}.keyfile_password.");
+            throw new ConfigurationException(
+                keySetting,
+                keyPath,
+                $"the private key is encrypted. Give its password in {section}.keyfile_password."
+            );
         }
 
         if (keyPem.Contains("Proc-Type: 4,ENCRYPTED", StringComparison.Ordinal))
         {
-            throw new ConfigurationException(keySetting, keyPath,
-                "the private key is encrypted in an old format. Convert it: openssl pkcs8 -topk8 -in OLD -out NEW.");
+            throw new ConfigurationException(
+                keySetting,
+                keyPath,
+                "the private key is encrypted in an old format. Convert it: openssl pkcs8 -topk8 -in OLD -out NEW."
+            );
         }
 
         try
@@ -46,14 +55,19 @@ public static class PemFiles
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            throw new ConfigurationException(keySetting, keyPath, isEncrypted
-                ? $"holds no private key that belongs to the certificate and that {section}.keyfile_password opens ({e.Message})"
-                : $"holds no private key that belongs to the certificate ({e.Message})");
+            throw new ConfigurationException(
+                keySetting,
+                keyPath,
+                isEncrypted
+                    ? $"holds no private key that belongs to the certificate and that {section}.keyfile_password opens ({e.Message})"
+                    : $"holds no private key that belongs to the certificate ({e.Message})"
+            );
         }
     }
 
     /// <exception cref="ConfigurationException">The file cannot be read, or holds none.</exception>
-    public static X509Certificate2Collection Certificates(string setting, string path) => Parse(setting, path, ReadText(setting, path));
+    public static X509Certificate2Collection Certificates(string setting, string path) =>
+        Parse(setting, path, ReadText(setting, path));
 
     private static X509Certificate2Collection Parse(string setting, string path, string pem)
     {
@@ -69,7 +83,11 @@ public static class PemFiles
 
         return certificates.Count > 0
             ? certificates
-            : throw new ConfigurationException(setting, path, "holds no PEM certificate (-----BEGIN CERTIFICATE-----).");
+            : throw new ConfigurationException(
+                setting,
+                path,
+                "holds no PEM certificate (-----BEGIN CERTIFICATE-----)."
+            );
     }
 
     private static string ReadText(string setting, string path)
@@ -84,7 +102,8 @@ public static class PemFiles
 
             return File.ReadAllText(path);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
             throw new ConfigurationException(setting, path, $"the file cannot be read: {e.Message}");
         }

@@ -15,28 +15,39 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
         ArgumentNullException.ThrowIfNull(settings);
         if (settings.CertificateFile is not { } certificate)
         {
-            throw new ConfigurationException("restapi.verify_client", Text(settings.VerifyClient),
-                "client certificates need TLS. Set restapi.certfile, or remove it and use restapi.authentication or allowlist.");
+            throw new ConfigurationException(
+                "restapi.verify_client",
+                Text(settings.VerifyClient),
+                "client certificates need TLS. Set restapi.certfile, or remove it and use restapi.authentication or allowlist."
+            );
         }
 
         if (settings is { VerifyClient: ClientVerification.Optional, AuthorityFile: null })
         {
-            throw new ConfigurationException("restapi.cafile", null,
+            throw new ConfigurationException(
+                "restapi.cafile",
+                null,
                 "is not set, but restapi.verify_client is optional: no client could change anything. Name the file "
-                    + "with the certificate of the authority that signs the clients' certificates.");
+                    + "with the certificate of the authority that signs the clients' certificates."
+            );
         }
 
         if (settings is { VerifyClient: ClientVerification.Required, AuthorityFile: null })
         {
-            throw new ConfigurationException("restapi.cafile", null,
+            throw new ConfigurationException(
+                "restapi.cafile",
+                null,
                 "is not set, but restapi.verify_client is required: no client could connect. Name the file with the certificate "
-                    + "of the authority that signs the clients' certificates.");
+                    + "of the authority that signs the clients' certificates."
+            );
         }
 
         return new(
             PemFiles.WithKey("restapi", certificate, settings.KeyFile, settings.KeyFilePassword),
-            settings.AuthorityFile is { } authority ? PemFiles.Certificates("restapi.cafile", authority) : []);
+            settings.AuthorityFile is { } authority ? PemFiles.Certificates("restapi.cafile", authority) : []
+        );
     }
 
-    private static string Text(ClientVerification verification) => verification == ClientVerification.Required ? "required" : "optional";
+    private static string Text(ClientVerification verification) =>
+        verification == ClientVerification.Required ? "required" : "optional";
 }

@@ -26,7 +26,10 @@ public static class Yaml11
     /// <returns>Null for an empty document and for <c>null</c>.</returns>
     /// <exception cref="ConfigurationException">Malformed: the text names source, line and column.</exception>
     public static JsonNode? Parse(
-        string text, string source, Action<string, JsonNode?, JsonNode?>? onRepeatedKey = null)
+        string text,
+        string source,
+        Action<string, JsonNode?, JsonNode?>? onRepeatedKey = null
+    )
     {
         text = text.TrimStart('\ufeff');
         RequirePrintable(text, source);
@@ -39,8 +42,8 @@ public static class Yaml11
         {
             throw Malformed(source, malformed.Start, Sentence(malformed.Message));
         }
-        catch (Exception malformed) when (malformed is InvalidOperationException or ArgumentException or FormatException
-            or OverflowException)
+        catch (Exception malformed)
+            when (malformed is InvalidOperationException or ArgumentException or FormatException or OverflowException)
         {
             // The parser gives up with these on some malformed texts, e.g. a list in brackets that is never closed.
             throw Malformed(source, events.Current?.End ?? Mark.Empty, "malformed YAML after this point.");
@@ -57,8 +60,11 @@ public static class Yaml11
         {
             if (!IsPrintable(c) && c.Value is not ('\t' or '\r' or 0xFEFF))
             {
-                throw new ConfigurationException(FormattableString.Invariant(
-                    $"{source}, line {line}, column {column}: control character U+{c.Value:X4} is not allowed here."));
+                throw new ConfigurationException(
+                    FormattableString.Invariant(
+                        $"{source}, line {line}, column {column}: control character U+{c.Value:X4} is not allowed here."
+                    )
+                );
             }
 
             (line, column) = c.Value == '\n' ? (line + 1, 1) : (line, column + 1);
@@ -66,12 +72,22 @@ public static class Yaml11
     }
 
     private static ConfigurationException Malformed(string source, Mark at, string problem) =>
-        new(FormattableString.Invariant($"{source}, line {Math.Max(at.Line, 1)}, column {Math.Max(at.Column, 1)}: {problem}"));
+        new(
+            FormattableString.Invariant(
+                $"{source}, line {Math.Max(at.Line, 1)}, column {Math.Max(at.Column, 1)}: {problem}"
+            )
+        );
 
     private static string Sentence(string problem) =>
         (problem.Length == 0 ? "malformed YAML" : char.ToLowerInvariant(problem[0]) + problem[1..]).TrimEnd('.') + ".";
 
     /// <summary>What YAML lets stand in a text as it is; a tab is not among it.</summary>
-    internal static bool IsPrintable(Rune c) => c.Value is (>= ' ' and <= '~') or '\n' or 0x85
-        or (>= 0xA0 and <= 0xD7FF) or (>= 0xE000 and <= 0xFFFD and not 0xFEFF) or (>= 0x10000 and < 0x10FFFF);
+    internal static bool IsPrintable(Rune c) =>
+        c.Value
+            is (>= ' ' and <= '~')
+                or '\n'
+                or 0x85
+                or (>= 0xA0 and <= 0xD7FF)
+                or (>= 0xE000 and <= 0xFFFD and not 0xFEFF)
+                or (>= 0x10000 and < 0x10FFFF);
 }

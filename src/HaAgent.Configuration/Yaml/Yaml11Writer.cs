@@ -20,8 +20,7 @@ public static class Yaml11Writer
     /// <summary>Block style: one line per key and item; ends with a newline.</summary>
     /// <param name="node">What to write.</param>
     /// <param name="sortKeys">By code point; otherwise in their order.</param>
-    public static string Block(JsonNode? node, bool sortKeys = true) =>
-        Write(node, isFlow: false, sortKeys);
+    public static string Block(JsonNode? node, bool sortKeys = true) => Write(node, isFlow: false, sortKeys);
 
     /// <summary>Flow style, such as <c>{clonefrom: true, nofailover: true}</c>; without a newline at the end.</summary>
     public static string Flow(JsonNode? node, bool sortKeys = true) =>
@@ -30,7 +29,10 @@ public static class Yaml11Writer
     private static string Write(JsonNode? node, bool isFlow, bool sortKeys)
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture) { NewLine = "\n" };
-        var emitter = new Emitter(text, new EmitterSettings(bestIndent: 2, bestWidth: int.MaxValue, isCanonical: false, maxSimpleKeyLength: 128));
+        var emitter = new Emitter(
+            text,
+            new EmitterSettings(bestIndent: 2, bestWidth: int.MaxValue, isCanonical: false, maxSimpleKeyLength: 128)
+        );
         emitter.Emit(new StreamStart());
         emitter.Emit(new DocumentStart(null, null, isImplicit: true));
         Write(node, emitter, isFlow, sortKeys);
@@ -46,8 +48,19 @@ public static class Yaml11Writer
         switch (node)
         {
             case JsonObject map:
-                emitter.Emit(new MappingStart(AnchorName.Empty, TagName.Empty, isImplicit: true, isFlow || map.Count == 0 ? MappingStyle.Flow : MappingStyle.Block));
-                foreach (var (key, value) in sortKeys ? map.OrderBy(pair => pair.Key, CodePointOrder.Instance) : map.AsEnumerable())
+                emitter.Emit(
+                    new MappingStart(
+                        AnchorName.Empty,
+                        TagName.Empty,
+                        isImplicit: true,
+                        isFlow || map.Count == 0 ? MappingStyle.Flow : MappingStyle.Block
+                    )
+                );
+                foreach (
+                    var (key, value) in sortKeys
+                        ? map.OrderBy(pair => pair.Key, CodePointOrder.Instance)
+                        : map.AsEnumerable()
+                )
                 {
                     emitter.Emit(Text(key));
                     Write(value, emitter, isFlow, sortKeys);
@@ -56,7 +69,14 @@ public static class Yaml11Writer
                 emitter.Emit(new MappingEnd());
                 break;
             case JsonArray array:
-                emitter.Emit(new SequenceStart(AnchorName.Empty, TagName.Empty, isImplicit: true, isFlow || array.Count == 0 ? SequenceStyle.Flow : SequenceStyle.Block));
+                emitter.Emit(
+                    new SequenceStart(
+                        AnchorName.Empty,
+                        TagName.Empty,
+                        isImplicit: true,
+                        isFlow || array.Count == 0 ? SequenceStyle.Flow : SequenceStyle.Block
+                    )
+                );
                 foreach (var item in array)
                 {
                     Write(item, emitter, isFlow, sortKeys);
@@ -65,7 +85,11 @@ public static class Yaml11Writer
                 emitter.Emit(new SequenceEnd());
                 break;
             default:
-                emitter.Emit(node?.GetValueKind() == JsonValueKind.String ? Text(node.GetValue<string>()) : new Scalar(ScalarText(node)));
+                emitter.Emit(
+                    node?.GetValueKind() == JsonValueKind.String
+                        ? Text(node.GetValue<string>())
+                        : new Scalar(ScalarText(node))
+                );
                 break;
         }
     }
@@ -81,13 +105,14 @@ public static class Yaml11Writer
         : YamlScalars.KindOf(text) == YamlScalarKind.Text ? ScalarStyle.Plain
         : ScalarStyle.SingleQuoted;
 
-    private static string ScalarText(JsonNode? node) => node?.GetValueKind() switch
-    {
-        null or JsonValueKind.Null => "null",
-        JsonValueKind.True => "true",
-        JsonValueKind.False => "false",
-        _ => Number(node.ToJsonString()),
-    };
+    private static string ScalarText(JsonNode? node) =>
+        node?.GetValueKind() switch
+        {
+            null or JsonValueKind.Null => "null",
+            JsonValueKind.True => "true",
+            JsonValueKind.False => "false",
+            _ => Number(node.ToJsonString()),
+        };
 
     private static string Number(string json)
     {
@@ -102,7 +127,9 @@ public static class Yaml11Writer
             "inf" => ".inf",
             "-inf" => "-.inf",
             // Without a point "1e+20" would read back as text.
-            _ => real.Contains('.', StringComparison.Ordinal) ? real : real.Replace("e", ".0e", StringComparison.Ordinal),
+            _ => real.Contains('.', StringComparison.Ordinal)
+                ? real
+                : real.Replace("e", ".0e", StringComparison.Ordinal),
         };
     }
 

@@ -73,7 +73,12 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
 
         if (events.TryConsume<SequenceStart>(out var sequence))
         {
-            YamlTags.RequireKnown(sequence, "tag:yaml.org,2002:seq", "tag:yaml.org,2002:omap", "tag:yaml.org,2002:pairs");
+            YamlTags.RequireKnown(
+                sequence,
+                "tag:yaml.org,2002:seq",
+                "tag:yaml.org,2002:omap",
+                "tag:yaml.org,2002:pairs"
+            );
             var array = new JsonArray();
             while (!events.TryConsume<SequenceEnd>(out _))
             {
@@ -131,26 +136,34 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
     }
 
     /// <summary>The pairs of a <c>&lt;&lt;</c> key: a map, or a list of maps of which the earlier ones win.</summary>
-    private static IEnumerable<KeyValuePair<string, JsonNode?>> Merged(JsonNode? value, ParsingEvent at) => value switch
-    {
-        JsonObject map => map,
-        JsonArray maps when maps.All(item => item is JsonObject) => maps.Reverse().SelectMany(item => item!.AsObject()),
-        _ => throw new SemanticErrorException(at.Start, at.End, "'<<' takes a map or a list of maps."),
-    };
+    private static IEnumerable<KeyValuePair<string, JsonNode?>> Merged(JsonNode? value, ParsingEvent at) =>
+        value switch
+        {
+            JsonObject map => map,
+            JsonArray maps when maps.All(item => item is JsonObject) => maps.Reverse()
+                .SelectMany(item => item!.AsObject()),
+            _ => throw new SemanticErrorException(at.Start, at.End, "'<<' takes a map or a list of maps."),
+        };
 
     private (JsonNode? Node, YamlScalarKind Kind) Resolve(AnchorAlias alias, int depth)
     {
         if (_open.Contains(alias.Value))
         {
-            throw new SemanticErrorException(alias.Start, alias.End, $"alias '*{alias.Value}' stands inside its own "
-                + "anchor.");
+            throw new SemanticErrorException(
+                alias.Start,
+                alias.End,
+                $"alias '*{alias.Value}' stands inside its own " + "anchor."
+            );
         }
 
         if (!_anchors.TryGetValue(alias.Value, out var found))
         {
             // The name is not shown: it is often an unquoted password.
             throw new SemanticErrorException(
-                alias.Start, alias.End, "found undefined alias. Put a value that begins with * in quotes.");
+                alias.Start,
+                alias.End,
+                "found undefined alias. Put a value that begins with * in quotes."
+            );
         }
 
         CountCopy(found.Node, depth, alias);
@@ -176,8 +189,11 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         _nodes += nodes;
         if (_nodes > Yaml11.MostNodes)
         {
-            throw new SemanticErrorException(at.Start, at.End, $"the document has more than {Yaml11.MostNodes} "
-                + "values.");
+            throw new SemanticErrorException(
+                at.Start,
+                at.End,
+                $"the document has more than {Yaml11.MostNodes} " + "values."
+            );
         }
     }
 

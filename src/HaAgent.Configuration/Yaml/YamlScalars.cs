@@ -9,7 +9,18 @@ using YamlDotNet.Core.Events;
 namespace HaAgent.Configuration.Yaml;
 
 /// <summary>What a plain text stands for in YAML 1.1.</summary>
-internal enum YamlScalarKind { NotScalar, Text, Null, Bool, Integer, Real, Timestamp, Merge, Value }
+internal enum YamlScalarKind
+{
+    NotScalar,
+    Text,
+    Null,
+    Bool,
+    Integer,
+    Real,
+    Timestamp,
+    Merge,
+    Value,
+}
 
 /// <summary>The scalars of YAML 1.1's safe schema (yaml.org/type), as PyYAML reads them.</summary>
 internal static partial class YamlScalars
@@ -62,19 +73,22 @@ internal static partial class YamlScalars
     /// <summary>A key as JSON spells it: <c>true</c>, <c>null</c>, <c>1</c>.</summary>
     public static string KeyText(JsonNode? key) => key is null ? "null" : ValueParsers.Text(key) ?? "";
 
-    private static JsonNode? ToJson(string text, YamlScalarKind kind) => kind switch
-    {
-        YamlScalarKind.Null => null,
-        YamlScalarKind.Bool => JsonValue.Create(text.ToLowerInvariant() switch
+    private static JsonNode? ToJson(string text, YamlScalarKind kind) =>
+        kind switch
         {
-            "yes" or "true" or "on" => true,
-            "no" or "false" or "off" => false,
-            _ => throw new FormatException(),
-        }),
-        YamlScalarKind.Integer => JsonNode.Parse(Integer(text).ToString(CultureInfo.InvariantCulture)),
-        YamlScalarKind.Real => Real(text),
-        _ => JsonValue.Create(text),
-    };
+            YamlScalarKind.Null => null,
+            YamlScalarKind.Bool => JsonValue.Create(
+                text.ToLowerInvariant() switch
+                {
+                    "yes" or "true" or "on" => true,
+                    "no" or "false" or "off" => false,
+                    _ => throw new FormatException(),
+                }
+            ),
+            YamlScalarKind.Integer => JsonNode.Parse(Integer(text).ToString(CultureInfo.InvariantCulture)),
+            YamlScalarKind.Real => Real(text),
+            _ => JsonValue.Create(text),
+        };
 
     private static BigInteger Integer(string text)
     {
@@ -87,7 +101,8 @@ internal static partial class YamlScalars
             _ when digits.StartsWith("0b", StringComparison.Ordinal) => InBase(digits[2..], 2),
             _ when digits.StartsWith("0x", StringComparison.Ordinal) => InBase(digits[2..], 16),
             _ when digits.StartsWith('0') => InBase(digits[1..], 8),
-            _ when digits.Contains(':', StringComparison.Ordinal) => digits.Split(':')
+            _ when digits.Contains(':', StringComparison.Ordinal) => digits
+                .Split(':')
                 .Aggregate(BigInteger.Zero, (total, part) => (total * 60) + InBase(part, 10)),
             _ => InBase(digits, 10),
         };
@@ -101,14 +116,15 @@ internal static partial class YamlScalars
             throw new FormatException();
         }
 
-        return digits.Aggregate(BigInteger.Zero, (total, digit) => Digit(digit) is var value && value < numberBase
-            ? (total * numberBase) + value
-            : throw new FormatException());
+        return digits.Aggregate(BigInteger.Zero, (total, digit) =>
+            Digit(digit) is var value && value < numberBase ? (total * numberBase) + value : throw new FormatException()
+        );
     }
 
-    private static int Digit(char digit) => char.IsAsciiHexDigit(digit)
-        ? int.Parse([digit], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
-        : int.MaxValue;
+    private static int Digit(char digit) =>
+        char.IsAsciiHexDigit(digit)
+            ? int.Parse([digit], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
+            : int.MaxValue;
 
     private static JsonNode Real(string text)
     {
@@ -119,28 +135,39 @@ internal static partial class YamlScalars
             return JsonValue.Create(text);
         }
 
-        var value = unsigned.Split(':').Aggregate(0.0, (total, part) => (total * 60) + double.Parse(
-            part, NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture));
+        var value = unsigned
+            .Split(':')
+            .Aggregate(0.0, (total, part) =>
+                (total * 60)
+                + double.Parse(
+                    part,
+                    NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent,
+                    CultureInfo.InvariantCulture
+                )
+            );
         value = digits.StartsWith('-') ? -value : value;
         return double.IsFinite(value) ? JsonNode.Parse(TextualForm.OfReal(value))! : JsonValue.Create(text);
     }
 
     [GeneratedRegex(
         @"^(?:[-+]?[0-9][0-9_]*\.[0-9_]*(?:[eE][-+][0-9]+)?|\.[0-9][0-9_]*(?:[eE][-+][0-9]+)?"
-        + @"|[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+\.[0-9_]*|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))\z",
-        RegexOptions.CultureInvariant)]
+            + @"|[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+\.[0-9_]*|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex RealForm();
 
     [GeneratedRegex(
         @"^(?:[-+]?0b[0-1_]+|[-+]?0[0-7_]+|[-+]?(?:0|[1-9][0-9_]*)|[-+]?0x[0-9a-fA-F_]+"
-        + @"|[-+]?[1-9][0-9_]*(?::[0-5]?[0-9])+)\z",
-        RegexOptions.CultureInvariant)]
+            + @"|[-+]?[1-9][0-9_]*(?::[0-5]?[0-9])+)\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex IntegerForm();
 
     [GeneratedRegex(
         @"^(?:[0-9]{4}-[0-9]{2}-[0-9]{2}|[0-9]{4}-[0-9]{1,2}-[0-9]{1,2}"
-        + @"(?:[Tt]|[ \t]+)[0-9]{1,2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]*)?"
-        + @"(?:[ \t]*(?:Z|[-+][0-9]{1,2}(?::[0-9]{2})?))?)\z",
-        RegexOptions.CultureInvariant)]
+            + @"(?:[Tt]|[ \t]+)[0-9]{1,2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]*)?"
+            + @"(?:[ \t]*(?:Z|[-+][0-9]{1,2}(?::[0-9]{2})?))?)\z",
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex TimestampForm();
 }

@@ -94,31 +94,42 @@ public sealed record ClusterState
 
     /// <inheritdoc cref="HasValidInitialize"/>
     public static bool IsSystemIdentifier(string? text) =>
-        text is { Length: >= 10 and <= 20 } && text.AsSpan().IndexOfAnyExceptInRange('0', '9') < 0
+        text is { Length: >= 10 and <= 20 }
+        && text.AsSpan().IndexOfAnyExceptInRange('0', '9') < 0
         && ulong.TryParse(text, CultureInfo.InvariantCulture, out _);
 
     /// <summary>The timeline that the last leader was on: unknown without <c>/history</c>, 1 for an empty list.</summary>
     /// <remarks>The history names only the parent. Its successor has the next number, unless that one was taken already.</remarks>
-    public Timeline ClusterTimeline => History switch
-    {
-        null => Timeline.Unknown,
-        { IsEmpty: true } => new(1),
-        { } lines when !lines[^1].ParentTimeline.IsKnown => Timeline.Unknown,
-        { } lines => Timelines.Continues(lines[^1]) ? Timelines.Current : new(lines[^1].ParentTimeline.Value + 1),
-    };
+    public Timeline ClusterTimeline =>
+        History switch
+        {
+            null => Timeline.Unknown,
+            { IsEmpty: true } => new(1),
+            { } lines when !lines[^1].ParentTimeline.IsKnown => Timeline.Unknown,
+            { } lines => Timelines.Continues(lines[^1]) ? Timelines.Current : new(lines[^1].ParentTimeline.Value + 1),
+        };
 
     /// <summary><c>/history</c> has a line on where this timeline ended.</summary>
-    public bool TellsTheEndOf(Timeline timeline) => History is { } lines && lines.Any(line => line.ParentTimeline == timeline);
+    public bool TellsTheEndOf(Timeline timeline) =>
+        History is { } lines && lines.Any(line => line.ParentTimeline == timeline);
 
     /// <summary>By <c>/history</c> the cluster went on from an earlier point of this timeline: what is there beyond is not the cluster's.</summary>
     /// <remarks>False where nothing is known of it: positions alone decide then, as with the peers.</remarks>
     public bool WasLeftBy(Timeline timeline, Lsn position) =>
-        timeline.IsKnown && position.IsKnown && History is { } lines
-        && (lines.Any(line => line.ParentTimeline == timeline && position > line.SwitchPoint) || WasPassedOver(timeline, lines));
+        timeline.IsKnown
+        && position.IsKnown
+        && History is { } lines
+        && (
+            lines.Any(line => line.ParentTimeline == timeline && position > line.SwitchPoint)
+            || WasPassedOver(timeline, lines)
+        );
 
     /// <summary>A number between two of the cluster's timelines: another server used it, and the cluster went on without that server.</summary>
     private bool WasPassedOver(Timeline timeline, ImmutableArray<HistoryLine> lines) =>
-        !lines.IsEmpty && timeline > lines[0].ParentTimeline && timeline < ClusterTimeline && !lines.Any(line => line.ParentTimeline == timeline);
+        !lines.IsEmpty
+        && timeline > lines[0].ParentTimeline
+        && timeline < ClusterTimeline
+        && !lines.Any(line => line.ParentTimeline == timeline);
 }
 
 /// <summary>The leader key as last seen.</summary>
@@ -145,7 +156,12 @@ public sealed record ConfigDocument(string Json, DcsVersion Version)
 }
 
 /// <summary>A switchover (a leader is named) or a failover (only a candidate is).</summary>
-public sealed record FailoverRequest(NodeName Leader, NodeName Candidate, DateTimeOffset? ScheduledAt, DcsVersion Version)
+public sealed record FailoverRequest(
+    NodeName Leader,
+    NodeName Candidate,
+    DateTimeOffset? ScheduledAt,
+    DcsVersion Version
+)
 {
     public static readonly FailoverRequest None = new(NodeName.Nobody, NodeName.Nobody, null, DcsVersion.Absent);
 
@@ -180,15 +196,22 @@ public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<strin
 /// <summary>One line of <c>/history</c>: where <paramref name="ParentTimeline"/> ended.</summary>
 /// <param name="Timestamp">When, as written by the member that noted it; null in old records.</param>
 public sealed record HistoryLine(
-    Timeline ParentTimeline, Lsn SwitchPoint, string Reason, string? Timestamp, string? NewLeader);
+    Timeline ParentTimeline,
+    Lsn SwitchPoint,
+    string Reason,
+    string? Timestamp,
+    string? NewLeader
+);
 
 /// <summary>The leader's last word on positions.</summary>
 /// <param name="Optime">Last known WAL position of the leader; unknown if never written.</param>
 public sealed record ClusterStatus(
-    Lsn Optime, ImmutableDictionary<string, Lsn> Slots, ImmutableArray<string> RetainSlots)
+    Lsn Optime,
+    ImmutableDictionary<string, Lsn> Slots,
+    ImmutableArray<string> RetainSlots
+)
 {
-    public static readonly ClusterStatus Empty =
-        new(Lsn.Unknown, ImmutableDictionary<string, Lsn>.Empty, []);
+    public static readonly ClusterStatus Empty = new(Lsn.Unknown, ImmutableDictionary<string, Lsn>.Empty, []);
 
     /// <summary>The timeline of the primary that wrote the record; unknown if Patroni wrote it.</summary>
     public Timeline Timeline { get; init; }

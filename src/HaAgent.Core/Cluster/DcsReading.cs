@@ -5,9 +5,7 @@ namespace HaAgent.Core.Cluster;
 /// <summary>What the configuration store said, or that it said nothing in time.</summary>
 public abstract record DcsReading
 {
-    private DcsReading()
-    {
-    }
+    private DcsReading() { }
 
     /// <summary>One consistent picture: a watch-fed cache that was started by a linearizable read.</summary>
     /// <param name="AsOf">When the picture was last known to be current.</param>

@@ -35,7 +35,9 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             return null;
         }
 
-        var isConfigOlder = now.Config is { } config && config.Json != before.Config?.Json
+        var isConfigOlder =
+            now.Config is { } config
+            && config.Json != before.Config?.Json
             && config.Version.Value < before.ConfigVersion.Value;
         return Noticed(now, at, evidence) with
         {
@@ -54,23 +56,28 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             evidence = $"it knows timeline {now.HighestTimeline}, but the cluster has reached timeline {timeline}";
         }
 
-        return evidence is null ? null : Noticed(now, at, evidence) with
-        {
-            WasMissed = true,
-            StaleRequest = now.Failover.IsPresent ? now.Failover.Version : null,
-        };
+        return evidence is null
+            ? null
+            : Noticed(now, at, evidence) with
+            {
+                WasMissed = true,
+                StaleRequest = now.Failover.IsPresent ? now.Failover.Version : null,
+            };
     }
 
     /// <summary>Whether the leader has replaced every record that the rollback brought back.</summary>
     internal bool IsRepairedIn(ClusterState cluster) =>
-        cluster.Config is not null && cluster.ConfigVersion != StaleConfig
-        && cluster.Failover.Version != StaleRequest && cluster.Sync.Version != StaleSync;
+        cluster.Config is not null
+        && cluster.ConfigVersion != StaleConfig
+        && cluster.Failover.Version != StaleRequest
+        && cluster.Sync.Version != StaleSync;
 
-    private static DcsRollback Noticed(ClusterState now, Instant at, string evidence) => new(at, evidence)
-    {
-        Leader = (now.Leader?.Version, now.LeaderMember?.KeyVersion),
-        StaleSync = now.Sync.IsActive ? now.Sync.Version : null,
-    };
+    private static DcsRollback Noticed(ClusterState now, Instant at, string evidence) =>
+        new(at, evidence)
+        {
+            Leader = (now.Leader?.Version, now.LeaderMember?.KeyVersion),
+            StaleSync = now.Sync.IsActive ? now.Sync.Version : null,
+        };
 
     private static string? Compare(DcsMark before, DcsMark now)
     {

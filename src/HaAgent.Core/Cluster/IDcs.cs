@@ -56,7 +56,13 @@ public interface IDcs : IAsyncDisposable
     Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop);
 
     /// <summary>Writes a key; with <paramref name="expected"/> only if it has that version.</summary>
-    Task<WriteOutcome> WriteAsync(DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop);
+    Task<WriteOutcome> WriteAsync(
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    );
 
     /// <summary>Deletes a key; with <paramref name="expected"/> only if it has that version.</summary>
     Task<WriteOutcome> DeleteAsync(DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop);
@@ -68,7 +74,13 @@ public interface IDcs : IAsyncDisposable
     /// <param name="value">Null: delete the key.</param>
     /// <returns><see cref="WriteOutcome.Refused"/>: another version is there, or this agent does not hold the leader key.</returns>
     /// <remarks>A lost reply is read back before it is reported as unknown.</remarks>
-    Task<WriteOutcome> WriteWhileLeadingAsync(DcsRecord record, string? value, DcsVersion expected, Instant notAfter, CancellationToken stop);
+    Task<WriteOutcome> WriteWhileLeadingAsync(
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant notAfter,
+        CancellationToken stop
+    );
 
     /// <summary>New effective timing (a changed <c>ttl</c> means a new lease with the next renewal).</summary>
     void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout);

@@ -52,7 +52,8 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
         }
 
         var lacks = candidates.Select(name =>
-            $"{name} has no usable copy of the logical slot {string.Join(", ", MissingOn(name))}");
+            $"{name} has no usable copy of the logical slot {string.Join(", ", MissingOn(name))}"
+        );
         return $"switchover is not possible: {string.Join("; ", lacks)}. "
             + "Wait for the copy, or accept the loss of unread changes "
             + "with --allow-slot-loss (REST API: allow_slot_loss)";

@@ -12,7 +12,11 @@ namespace HaAgent.Core.Cluster;
 /// <param name="Others">The other members by name, as their keys last were.</param>
 /// <param name="SoundSince">Since when all of them have said so; null: one has not, or the store has shown nothing.</param>
 /// <param name="InForce">The short times are used, by this node as of now.</param>
-public sealed record ShortTimes(ImmutableSortedDictionary<string, MemberSighting> Others, Instant? SoundSince, bool InForce)
+public sealed record ShortTimes(
+    ImmutableSortedDictionary<string, MemberSighting> Others,
+    Instant? SoundSince,
+    bool InForce
+)
 {
     /// <summary>A member whose key is gone may come back as what it was.</summary>
     public static readonly TimeSpan Remembered = TimeSpan.FromHours(1);
@@ -20,8 +24,11 @@ public sealed record ShortTimes(ImmutableSortedDictionary<string, MemberSighting
     /// <summary>Times that are still the longer ones are lowered after so many of their <c>ttl</c>.</summary>
     public const int SoundForTtls = 10;
 
-    public static readonly ShortTimes Unknown =
-        new(ImmutableSortedDictionary.Create<string, MemberSighting>(StringComparer.Ordinal), null, InForce: false);
+    public static readonly ShortTimes Unknown = new(
+        ImmutableSortedDictionary.Create<string, MemberSighting>(StringComparer.Ordinal),
+        null,
+        InForce: false
+    );
 
     /// <summary>The first member by name that has not said that it can keep short times; nobody when all have.</summary>
     public NodeName Hindrance
@@ -59,19 +66,23 @@ public sealed record ShortTimes(ImmutableSortedDictionary<string, MemberSighting
         var seen = this with { Others = Seen(cluster, self, now) };
         var sound = seen.Hindrance.IsNobody;
         seen = seen with { SoundSince = sound ? SoundSince ?? now : null };
-        return seen with { InForce = settings.Short is not null && sound && seen.MayBeUsed(cluster, settings, self, now) };
+        return seen with
+        {
+            InForce = settings.Short is not null && sound && seen.MayBeUsed(cluster, settings, self, now),
+        };
     }
 
     /// <summary>
     /// A leader lowers when it has seen long enough that all can. The others do when the leader says that it has, and not below it:
     /// nobody judges a leader by a shorter lease than it has. While nobody leads, what was in force stays.
     /// </summary>
-    private bool MayBeUsed(ClusterState cluster, HaSettings settings, NodeName self, Instant now) => cluster.LeaderMember switch
-    {
-        null => InForce,
-        { } leader when leader.Name == self => InForce || now >= LoweredAt(settings.Ttl),
-        { } leader => leader.ShortTtl <= settings.Short?.Ttl, // false when it uses none
-    };
+    private bool MayBeUsed(ClusterState cluster, HaSettings settings, NodeName self, Instant now) =>
+        cluster.LeaderMember switch
+        {
+            null => InForce,
+            { } leader when leader.Name == self => InForce || now >= LoweredAt(settings.Ttl),
+            { } leader => leader.ShortTtl <= settings.Short?.Ttl, // false when it uses none
+        };
 
     private ImmutableSortedDictionary<string, MemberSighting> Seen(ClusterState cluster, NodeName self, Instant now)
     {

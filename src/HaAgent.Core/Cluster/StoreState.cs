@@ -38,11 +38,18 @@ public sealed record StoreState
     /// </summary>
     /// <remarks>Another may have led since, unseen here, and gone on by the members' word. Whoever does that has written <c>/failsafe</c> before.</remarks>
     internal bool IsGivenAway(ClusterState cluster) =>
-        cluster.Leader is null && LastLed is { Leader: { LeaseId: not 0 } last } && cluster.Find(last.Name)?.LeaseId == last.LeaseId
+        cluster.Leader is null
+        && LastLed is { Leader: { LeaseId: not 0 } last }
+        && cluster.Find(last.Name)?.LeaseId == last.LeaseId
         && LastLed.FailsafeVersion == cluster.FailsafeVersion;
 
     internal StoreState Read(ClusterState cluster, DcsRollback? rollback) =>
-        this with { Last = cluster, Rollback = rollback, HasRolledBack = HasRolledBack || rollback is not null };
+        this with
+        {
+            Last = cluster,
+            Rollback = rollback,
+            HasRolledBack = HasRolledBack || rollback is not null,
+        };
 
     internal StoreState Joined() => this with { HasJoined = true };
 
@@ -57,13 +64,16 @@ public sealed record StoreState
         // A lease takes all its keys with it in one revision; a release deletes the leader key alone.
         var isUnknown = LastLed.Find(lost) is null || cluster.Find(lost) is { IsUnreadable: true };
         bool? byExpiry = isUnknown ? null : cluster.Find(lost) is null;
-        var early = byExpiry == true && lost != self && LeaderSignAt is { } sign && at - sign < ttl - LeaderLoss.ExpirySlack;
+        var early =
+            byExpiry == true && lost != self && LeaderSignAt is { } sign && at - sign < ttl - LeaderLoss.ExpirySlack;
         return this with { Loss = new(at, lost, byExpiry, early) };
     }
 
     internal StoreState SomebodyLeads(ClusterState cluster, Instant at)
     {
-        var isQuiet = LastLed is { } before && LeaderSignAt is not null
+        var isQuiet =
+            LastLed is { } before
+            && LeaderSignAt is not null
             && before.Leader == cluster.Leader
             && before.LeaderMember?.KeyVersion == cluster.LeaderMember?.KeyVersion
             && before.Status.Raw == cluster.Status.Raw;
@@ -72,5 +82,9 @@ public sealed record StoreState
 
     /// <summary>What each look adds, whether the store answers or not.</summary>
     internal StoreState Seen(bool isKnown, ShortTimes shortTimes, Instant at) =>
-        this with { KnownSince = isKnown ? KnownSince ?? at : null, ShortTimes = shortTimes };
+        this with
+        {
+            KnownSince = isKnown ? KnownSince ?? at : null,
+            ShortTimes = shortTimes,
+        };
 }

@@ -14,8 +14,19 @@ namespace HaAgent.Core.Effects;
 
 /// <summary>From a decision to the one effect that performs it. The only file that knows them all.</summary>
 internal sealed class Executor(
-    StoreEffects store, RequestEffects requests, FailsafeEffects failsafe, JobRunner jobs, IPeers peers, IPostgresServer postgres, FenceLadder ladder, ISettingsSource settings,
-    LiveNode node, Background background, TimeProvider clock, ILogger logger)
+    StoreEffects store,
+    RequestEffects requests,
+    FailsafeEffects failsafe,
+    JobRunner jobs,
+    IPeers peers,
+    IPostgresServer postgres,
+    FenceLadder ladder,
+    ISettingsSource settings,
+    LiveNode node,
+    Background background,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     /// <summary>Begins the effect. Nothing is awaited: what it brings is an event, and wakes the loop.</summary>
     public void Perform(NodeView v, Decision decision)
@@ -120,8 +131,9 @@ internal sealed class Executor(
     private async Task AskAsync(ImmutableArray<PeerAddress> asked, TimeSpan timeout)
     {
         // The own position belongs to the round as much as the others' do.
-        var own = background.Faults.RunAsync(
-            "a probe of PostgreSQL", () => postgres.ProbeAsync(Instant.Now(clock) + timeout, CancellationToken.None));
+        var own = background.Faults.RunAsync("a probe of PostgreSQL", () =>
+            postgres.ProbeAsync(Instant.Now(clock) + timeout, CancellationToken.None)
+        );
         await Task.WhenAll([own, .. asked.Select(peer => AskOneAsync(peer, timeout))]);
         node.Report(new PeersHeard());
     }
@@ -131,12 +143,19 @@ internal sealed class Executor(
         // After an exception nothing is known about the member, as after a timeout.
         var unknown = new PeerReading(peer.Name, Instant.Now(clock), new PeerAnswer.Unreachable(PeerSilence.TimedOut));
         var readings = await background.Faults.EvaluateAsync(
-            "a poll of the members", () => peers.AskAsync([peer], timeout, CancellationToken.None), [unknown]);
+            "a poll of the members",
+            () => peers.AskAsync([peer], timeout, CancellationToken.None),
+            [unknown]
+        );
         foreach (var reading in readings)
         {
-            EffectsLog.Answer(logger, reading.Name, reading.Answer is PeerAnswer.Answered answered
-                ? $"{(answered.InRecovery ? "in recovery" : "primary")} at {answered.Timeline}:{answered.Position}, {answered.State}"
-                : ((PeerAnswer.Unreachable)reading.Answer).Why.ToString());
+            EffectsLog.Answer(
+                logger,
+                reading.Name,
+                reading.Answer is PeerAnswer.Answered answered
+                    ? $"{(answered.InRecovery ? "in recovery" : "primary")} at {answered.Timeline}:{answered.Position}, {answered.State}"
+                    : ((PeerAnswer.Unreachable)reading.Answer).Why.ToString()
+            );
             node.Report(new PeerAnswered(reading));
         }
     }

@@ -10,7 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Effects;
 
 /// <summary><c>failsafe_mode</c>: asks the members for their word, and gives this node's own.</summary>
-internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode node, Background background, TimeProvider clock, ILogger logger)
+internal sealed class FailsafeEffects(
+    IPeers peers,
+    IPromiseFile file,
+    LiveNode node,
+    Background background,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     private const string Activity = "the failsafe promise file";
 
@@ -60,8 +67,14 @@ internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode 
 
     private async Task AskAsync(NodeView v, Decision.AskConsent ask)
     {
-        var question = FailsafeRecordWriter.Question(node.Identity, v.Settings.ApiUrl ?? node.Identity.ApiUrl, v.Sql() is { } sql ? SlotPositions.ToPublish(v, sql) : []);
-        var answers = ask.Members.IsEmpty ? [] : await peers.AskConsentAsync(ask.Members, question, ask.Timeout, CancellationToken.None);
+        var question = FailsafeRecordWriter.Question(
+            node.Identity,
+            v.Settings.ApiUrl ?? node.Identity.ApiUrl,
+            v.Sql() is { } sql ? SlotPositions.ToPublish(v, sql) : []
+        );
+        var answers = ask.Members.IsEmpty
+            ? []
+            : await peers.AskConsentAsync(ask.Members, question, ask.Timeout, CancellationToken.None);
         var promisedFor = (TimeSpan?)v.Settings.Ttl;
         foreach (var answer in answers)
         {
@@ -70,10 +83,15 @@ internal sealed class FailsafeEffects(IPeers peers, IPromiseFile file, LiveNode 
                 EffectsLog.ConsentRefused(logger, answer.Name, answer.Detail);
             }
 
-            promisedFor = answer.PromisedFor < promisedFor ? answer.PromisedFor : answer.PromisedFor is null ? null : promisedFor;
+            promisedFor =
+                answer.PromisedFor < promisedFor ? answer.PromisedFor
+                : answer.PromisedFor is null ? null
+                : promisedFor;
         }
 
-        var passed = answers.Where(answer => answer.Position.IsKnown).Select(answer => KeyValuePair.Create(answer.Name.SlotName(), answer.Position));
+        var passed = answers
+            .Where(answer => answer.Position.IsKnown)
+            .Select(answer => KeyValuePair.Create(answer.Name.SlotName(), answer.Position));
         node.Report(new SlotsPassed(ImmutableDictionary<string, Lsn>.Empty.SetItems(passed))); // two names can have one slot
         node.Report(new ConsentHeard(v.At, promisedFor, Instant.Now(clock)));
     }

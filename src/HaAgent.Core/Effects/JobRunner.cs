@@ -11,8 +11,14 @@ namespace HaAgent.Core.Effects;
 
 /// <summary>Runs at most one job on the loop's pump, shows it as a <see cref="JobView"/>, and reports its end once.</summary>
 internal sealed class JobRunner(
-    IPostgresServer postgres, IOperatorScripts scripts, ISettingsSource settings, ILeaseGuard guard, Background background, TimeProvider clock, ILogger logger)
-    : IDisposable
+    IPostgresServer postgres,
+    IOperatorScripts scripts,
+    ISettingsSource settings,
+    ILeaseGuard guard,
+    Background background,
+    TimeProvider clock,
+    ILogger logger
+) : IDisposable
 {
     private readonly JobSteps _steps = new(postgres, new(postgres, scripts, settings), clock);
     private CancellationTokenSource? _cancel;
@@ -97,7 +103,9 @@ internal sealed class JobRunner(
         // Here every server passes that is to be writable, and the settings are those of this moment.
         if (spec.MakesWritable && settings.Current.Standby is not null)
         {
-            return spec is JobSpec.StartPrimary ? new JobResult.Started(StartOutcome.TooLate, OfStandbyCluster) : new JobResult.Failed(OfStandbyCluster);
+            return spec is JobSpec.StartPrimary
+                ? new JobResult.Started(StartOutcome.TooLate, OfStandbyCluster)
+                : new JobResult.Failed(OfStandbyCluster);
         }
 
         switch (spec)
@@ -107,9 +115,21 @@ internal sealed class JobRunner(
             case JobSpec.BaseBackup copy:
                 return await _steps.BaseBackupAsync(copy, Phase, cancelled);
             case JobSpec.StartPrimary start:
-                return !Arm(spec) ? NotStarted : await _steps.StartAsync(new(AsPrimary: true, null, start.Directory, start.CommitNames), start.NotAfter, start.Timeout, cancelled);
+                return !Arm(spec)
+                    ? NotStarted
+                    : await _steps.StartAsync(
+                        new(AsPrimary: true, null, start.Directory, start.CommitNames),
+                        start.NotAfter,
+                        start.Timeout,
+                        cancelled
+                    );
             case JobSpec.StartReplica start:
-                return await _steps.StartAsync(new(AsPrimary: false, start.Follow, start.Directory), Instant.Never, start.Timeout, cancelled);
+                return await _steps.StartAsync(
+                    new(AsPrimary: false, start.Follow, start.Directory),
+                    Instant.Never,
+                    start.Timeout,
+                    cancelled
+                );
             case JobSpec.PrePromote ask:
                 Phase("pre_promote");
                 return JobSteps.Result(await scripts.RunAsync("pre_promote", ask.Command, ask.Limit, cancelled));
@@ -135,7 +155,11 @@ internal sealed class JobRunner(
                 return await _steps.CopySlotsAsync(copy, Phase, cancelled);
             case JobSpec.Discard discard:
                 return discard.Leader is null || await AskPermit(PermitKind.DiscardDataDirectory)
-                    ? await _steps.DiscardAsync(discard, discard.SystemIdentifier.Length > 0 ? discard.SystemIdentifier : SystemIdentifier, cancelled)
+                    ? await _steps.DiscardAsync(
+                        discard,
+                        discard.SystemIdentifier.Length > 0 ? discard.SystemIdentifier : SystemIdentifier,
+                        cancelled
+                    )
                     : new JobResult.Failed("not permitted: no other running primary of this cluster is known");
             default:
                 throw new System.Diagnostics.UnreachableException();
@@ -155,7 +179,10 @@ internal sealed class JobRunner(
     private bool Arm(JobSpec spec)
     {
         var order = Order();
-        if (order is GuardOrder.Arm arm && (arm.Deadline <= Instant.Now(clock) || guard.Latest.MissingSince is not null))
+        if (
+            order is GuardOrder.Arm arm
+            && (arm.Deadline <= Instant.Now(clock) || guard.Latest.MissingSince is not null)
+        )
         {
             return false;
         }
@@ -189,12 +216,18 @@ internal sealed class JobRunner(
         }
     }
 
-    private void StopTakesLong(TimeSpan took, string waitsFor) => EffectsLog.StopLingers(logger, (int)took.TotalSeconds, waitsFor);
+    private void StopTakesLong(TimeSpan took, string waitsFor) =>
+        EffectsLog.StopLingers(logger, (int)took.TotalSeconds, waitsFor);
 
     private void Report(JobSpec spec, JobResult result, TimeSpan took)
     {
-        if (result is JobResult.Failed or JobResult.Compared { Facts.Unknown.Length: > 0 } or JobResult.Started { Outcome: StartOutcome.Failed or StartOutcome.TooLate }
-            or JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) })
+        if (
+            result
+            is JobResult.Failed
+                or JobResult.Compared { Facts.Unknown.Length: > 0 }
+                or JobResult.Started { Outcome: StartOutcome.Failed or StartOutcome.TooLate }
+                or JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) }
+        )
         {
             EffectsLog.JobFailed(logger, spec.Label, took, JobSteps.Describe(result));
         }

@@ -37,7 +37,12 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         }
 
         phase("first start");
-        var started = await postgres.StartAsync(new(AsPrimary: true, null, CommitNames: make.CommitNames), Instant.Never, FirstStart, cancelled);
+        var started = await postgres.StartAsync(
+            new(AsPrimary: true, null, CommitNames: make.CommitNames),
+            Instant.Never,
+            FirstStart,
+            cancelled
+        );
         if (started.Outcome != StartOutcome.Running)
         {
             return new JobResult.Failed($"the new cluster did not start: {started.Detail}");
@@ -55,7 +60,11 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return new JobResult.Done();
     }
 
-    public async Task<JobResult> BaseBackupAsync(JobSpec.BaseBackup copy, Action<string> phase, CancellationToken cancelled)
+    public async Task<JobResult> BaseBackupAsync(
+        JobSpec.BaseBackup copy,
+        Action<string> phase,
+        CancellationToken cancelled
+    )
     {
         phase("copying");
         var copied = await postgres.CloneAsync(new(copy.Source, copy.Plain, copy.SystemIdentifier), cancelled);
@@ -68,16 +77,30 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return await StartAsync(new(AsPrimary: false, copy.Source), Instant.Never, FirstStart, cancelled);
     }
 
-    public async Task<JobResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken cancelled)
+    public async Task<JobResult> StartAsync(
+        StartPlan plan,
+        Instant notAfter,
+        TimeSpan timeout,
+        CancellationToken cancelled
+    )
     {
         var started = await postgres.StartAsync(plan, notAfter, timeout, cancelled);
         return new JobResult.Started(started.Outcome, started.Detail);
     }
 
-    public async Task<JobResult> PromoteAsync(JobSpec.Promote promote, Action<string> phase, CancellationToken cancelled)
+    public async Task<JobResult> PromoteAsync(
+        JobSpec.Promote promote,
+        Action<string> phase,
+        CancellationToken cancelled
+    )
     {
         cancelled.ThrowIfCancellationRequested();
-        for (var tries = 1; promote.CommitNames is { } names && await postgres.SetCommitNamesAsync(names, cancelled) is { Done: false } unset; tries++)
+        for (
+            var tries = 1;
+            promote.CommitNames is { } names
+                && await postgres.SetCommitNamesAsync(names, cancelled) is { Done: false } unset;
+            tries++
+        )
         {
             if (tries == TriesToSetNames || Now >= promote.NotAfter)
             {
@@ -94,19 +117,29 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         // From here on only the end of recovery, or the end of the server, ends the job: the effect cannot be taken back.
         phase("promotion issued");
         var (halted, stuckAt) = (false, Lsn.Unknown);
-        while (!await postgres.WaitForControlStateAsync([ControlState.InProduction], Now + LookAgain, CancellationToken.None))
+        while (
+            !await postgres.WaitForControlStateAsync(
+                [ControlState.InProduction],
+                Now + LookAgain,
+                CancellationToken.None
+            )
+        )
         {
             if (await postgres.WaitForExitAsync(Now, CancellationToken.None))
             {
-                return new JobResult.Failed(halted
-                    ? "replay had halted for want of a larger limit, such as max_connections: PostgreSQL was ended, and its next start raises it"
-                    : "PostgreSQL ended during the promotion");
+                return new JobResult.Failed(
+                    halted
+                        ? "replay had halted for want of a larger limit, such as max_connections: PostgreSQL was ended, and its next start raises it"
+                        : "PostgreSQL ended during the promotion"
+                );
             }
 
             // A pause that somebody asked for ends with the promotion. PostgreSQL's own halt does not, and nothing but its end ends it.
             // One that was only asked for, or that goes on in name alone (PostgreSQL 13), shows by replay that moves.
             var replayed = (await postgres.ProbeAsync(Now + ProbeLimit, CancellationToken.None)).Sql
-                is SqlReading.Answered { InRecovery: true, ReplayPaused: true } sql ? sql.Replayed : Lsn.Unknown;
+                is SqlReading.Answered { InRecovery: true, ReplayPaused: true } sql
+                ? sql.Replayed
+                : Lsn.Unknown;
             if (replayed.IsKnown && replayed == stuckAt)
             {
                 halted = true;
@@ -125,7 +158,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         JobSpec.StopForHandOver stop,
         Action<string> phase,
         Action<TimeSpan, string> lingers,
-        CancellationToken cancelled)
+        CancellationToken cancelled
+    )
     {
         phase("checkpoint");
         var checkpoint = await postgres.CheckpointAsync(CheckpointLimit, cancelled);
@@ -146,8 +180,13 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         postgres.Signal(StopMode.Fast);
         while (Now < limit)
         {
-            if (await postgres.WaitForControlStateAsync(
-                [ControlState.ShutDown], Instant.Min(Now + LookAgain, limit), CancellationToken.None))
+            if (
+                await postgres.WaitForControlStateAsync(
+                    [ControlState.ShutDown],
+                    Instant.Min(Now + LookAgain, limit),
+                    CancellationToken.None
+                )
+            )
             {
                 return await DownAsync(streamed);
             }
@@ -155,7 +194,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             if (await postgres.WaitForExitAsync(Now, CancellationToken.None))
             {
                 return new JobResult.Failed(
-                    "PostgreSQL ended, but not by a clean shutdown: it is not known what the replicas have received");
+                    "PostgreSQL ended, but not by a clean shutdown: it is not known what the replicas have received"
+                );
             }
 
             lingers(Now - begun, await postgres.WhatKeepsAStopAsync(Now + ProbeLimit, CancellationToken.None));
@@ -176,12 +216,17 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return await EndAtOnceAsync(CancellationToken.None) is JobResult.Failed failed
             ? failed
             : new JobResult.Failed(
-                $"PostgreSQL did not shut down within primary_stop_timeout ({stop.Limit}) and was ended at once");
+                $"PostgreSQL did not shut down within primary_stop_timeout ({stop.Limit}) and was ended at once"
+            );
     }
 
     /// <param name="lingers">Called each 10 s of the stop: how long it has taken, and what it waits for.</param>
     public async Task<JobResult> StopForRestartAsync(
-        JobSpec.StopForRestart stop, Action<string> phase, Action<TimeSpan, string> lingers, CancellationToken cancelled)
+        JobSpec.StopForRestart stop,
+        Action<string> phase,
+        Action<TimeSpan, string> lingers,
+        CancellationToken cancelled
+    )
     {
         if (stop.Checkpoint)
         {
@@ -197,8 +242,13 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         var begun = Now;
         var limit = stop.Limit is { } longest ? begun + longest : Instant.Never;
         postgres.Signal(StopMode.Fast);
-        while (!await postgres.WaitForControlStateAsync(
-            [ControlState.ShutDown, ControlState.ShutDownInRecovery], Instant.Min(Now + LookAgain, limit), CancellationToken.None))
+        while (
+            !await postgres.WaitForControlStateAsync(
+                [ControlState.ShutDown, ControlState.ShutDownInRecovery],
+                Instant.Min(Now + LookAgain, limit),
+                CancellationToken.None
+            )
+        )
         {
             if (await postgres.WaitForExitAsync(Now, CancellationToken.None))
             {
@@ -228,7 +278,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         cancelled.ThrowIfCancellationRequested();
         phase("stopping");
         postgres.Signal(StopMode.Fast);
-        return await EndsByItselfAsync(CancellationToken.None) ? new JobResult.Done() : await EndAtOnceAsync(CancellationToken.None);
+        return await EndsByItselfAsync(CancellationToken.None)
+            ? new JobResult.Done()
+            : await EndAtOnceAsync(CancellationToken.None);
     }
 
     /// <summary>An orderly stop; what does not end orderly is ended anyhow.</summary>
@@ -299,7 +351,11 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
     /// <param name="mayBegin">
     /// Asked when nothing is left to do but to copy: who led when a recovery of hours began may not lead any more (S5).
     /// </param>
-    public async Task<JobResult> RewindAsync(JobSpec.Rewind rewind, Func<Task<bool>> mayBegin, CancellationToken cancelled)
+    public async Task<JobResult> RewindAsync(
+        JobSpec.Rewind rewind,
+        Func<Task<bool>> mayBegin,
+        CancellationToken cancelled
+    )
     {
         if (await postgres.PrepareRewindAsync(cancelled) is { } obstacle)
         {
@@ -315,15 +371,25 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return new JobResult.Rewound(result.Outcome, result.Detail);
     }
 
-    public async Task<JobResult> CopySlotsAsync(JobSpec.CopySlots copy, Action<string> phase, CancellationToken cancelled)
+    public async Task<JobResult> CopySlotsAsync(
+        JobSpec.CopySlots copy,
+        Action<string> phase,
+        CancellationToken cancelled
+    )
     {
         phase("stopping");
         var stopped = await StopAsync(new JobSpec.Stop(copy.Label), phase, cancelled);
-        return stopped is JobResult.Done ? Result(await postgres.CopySlotsAsync(copy.Leader, copy.Slots, cancelled)) : stopped;
+        return stopped is JobResult.Done
+            ? Result(await postgres.CopySlotsAsync(copy.Leader, copy.Slots, cancelled))
+            : stopped;
     }
 
     /// <summary>Removes what was a copy of the cluster, after the leader itself has said that it has another (S5).</summary>
-    public async Task<JobResult> DiscardAsync(JobSpec.Discard discard, string systemIdentifier, CancellationToken cancelled)
+    public async Task<JobResult> DiscardAsync(
+        JobSpec.Discard discard,
+        string systemIdentifier,
+        CancellationToken cancelled
+    )
     {
         if (discard.Leader is { } leader)
         {
@@ -342,7 +408,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
 
             if (!IsPrimaryOf(facts, systemIdentifier))
             {
-                return new JobResult.Failed($"{leader.Name} did not answer as the running primary of this cluster: nothing is removed ({facts.Unknown})");
+                return new JobResult.Failed(
+                    $"{leader.Name} did not answer as the running primary of this cluster: nothing is removed ({facts.Unknown})"
+                );
             }
         }
 
@@ -364,26 +432,33 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return await postgres.WaitForExitAsync(Now + KillStop, cancelled)
             ? new JobResult.Done()
             : new JobResult.Failed(
-                "PostgreSQL could not be stopped, not even by SIGKILL: a process may hang in the kernel");
+                "PostgreSQL could not be stopped, not even by SIGKILL: a process may hang in the kernel"
+            );
     }
 
-    public static JobResult Result(StepResult step) => step.Done ? new JobResult.Done() : new JobResult.Failed(step.Detail);
+    public static JobResult Result(StepResult step) =>
+        step.Done ? new JobResult.Done() : new JobResult.Failed(step.Detail);
 
-    public static string Describe(JobResult result) => result switch
-    {
-        JobResult.Done => "done",
-        JobResult.Cancelled => "cancelled",
-        JobResult.Failed failed => failed.Detail,
-        JobResult.Started { Outcome: StartOutcome.Running } => "running",
-        JobResult.Started { Outcome: StartOutcome.StillStarting } => "still starting",
-        JobResult.Started { Outcome: StartOutcome.TooLate } started => $"not started: {started.Detail}",
-        JobResult.Started started => started.Detail,
-        JobResult.Down down => $"shut down cleanly at {down.Facts.FinalPosition}; streaming until then: {string.Join(", ", down.Streamed)}",
-        JobResult.Compared { Facts.Unknown.Length: > 0 } compared => $"not known: {compared.Facts.Unknown}",
-        JobResult.Compared compared => $"local {compared.Facts.Local}, leader on timeline {compared.Facts.LeaderTimeline}",
-        JobResult.Rewound rewound => rewound.Detail.Length > 0 ? $"{rewound.Outcome}: {rewound.Detail}" : $"{rewound.Outcome}",
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    public static string Describe(JobResult result) =>
+        result switch
+        {
+            JobResult.Done => "done",
+            JobResult.Cancelled => "cancelled",
+            JobResult.Failed failed => failed.Detail,
+            JobResult.Started { Outcome: StartOutcome.Running } => "running",
+            JobResult.Started { Outcome: StartOutcome.StillStarting } => "still starting",
+            JobResult.Started { Outcome: StartOutcome.TooLate } started => $"not started: {started.Detail}",
+            JobResult.Started started => started.Detail,
+            JobResult.Down down =>
+                $"shut down cleanly at {down.Facts.FinalPosition}; streaming until then: {string.Join(", ", down.Streamed)}",
+            JobResult.Compared { Facts.Unknown.Length: > 0 } compared => $"not known: {compared.Facts.Unknown}",
+            JobResult.Compared compared =>
+                $"local {compared.Facts.Local}, leader on timeline {compared.Facts.LeaderTimeline}",
+            JobResult.Rewound rewound => rewound.Detail.Length > 0
+                ? $"{rewound.Outcome}: {rewound.Detail}"
+                : $"{rewound.Outcome}",
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 
     private async Task<JobResult> DownAsync(ImmutableArray<NodeName> streamed)
     {
@@ -398,6 +473,11 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
 
     private static ImmutableArray<NodeName> Streaming(PostgresReading reading) =>
         reading.Sql is SqlReading.Answered answered
-            ? [.. answered.WalSenders.Where(sender => sender.State == "streaming").Select(sender => new NodeName(sender.ApplicationName))]
+            ?
+            [
+                .. answered
+                    .WalSenders.Where(sender => sender.State == "streaming")
+                    .Select(sender => new NodeName(sender.ApplicationName)),
+            ]
             : [];
 }

@@ -26,9 +26,13 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
         if (!IsWritable(survey) && SourceLoss.Ahead(survey) is { } ahead)
         {
             var received = await CatchUpAsync(ahead.Address, ahead.Position, cancelled);
-            survey = received >= ahead.Position
-                ? await postgres.SurveySourceAsync(source, cancelled)
-                : survey with { Received = received };
+            survey =
+                received >= ahead.Position
+                    ? await postgres.SurveySourceAsync(source, cancelled)
+                    : survey with
+                    {
+                        Received = received,
+                    };
         }
 
         return SourceLoss.Describe(survey) is { } loss

@@ -10,8 +10,14 @@ namespace HaAgent.Core.Effects;
 
 /// <summary>Answers operators: admission and refusal by the core's word, the end of a hand-over by what the store shows.</summary>
 internal sealed class RequestEffects(
-    IDcs dcs, ISettingsSource settings, Mailbox mailbox, FailsafeEffects failsafe, JobRunner jobs, LiveNode node,
-    Background background)
+    IDcs dcs,
+    ISettingsSource settings,
+    Mailbox mailbox,
+    FailsafeEffects failsafe,
+    JobRunner jobs,
+    LiveNode node,
+    Background background
+)
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);
 
@@ -106,9 +112,15 @@ internal sealed class RequestEffects(
     {
         foreach (var ticket in mailbox.Open())
         {
-            if (ticket is { IsAdmitted: true, Request: OperatorRequest.Restart } && (v.State.Operation as Restart)?.RequestId != ticket.Id)
+            if (
+                ticket is { IsAdmitted: true, Request: OperatorRequest.Restart }
+                && (v.State.Operation as Restart)?.RequestId != ticket.Id
+            )
             {
-                var outcome = v.State.EndedOperation is Restart { Outcome: { } ended } last && last.RequestId == ticket.Id ? ended : RestartOutcome.Failed;
+                var outcome =
+                    v.State.EndedOperation is Restart { Outcome: { } ended } last && last.RequestId == ticket.Id
+                        ? ended
+                        : RestartOutcome.Failed;
                 var (code, text) = Endings.OfRestart(outcome);
                 ticket.Finish(code, text);
             }
@@ -118,7 +130,10 @@ internal sealed class RequestEffects(
     private async Task ScheduleAsync(NodeView v, Ticket ticket, string value)
     {
         var outcome = await PutAsync(v, value);
-        ticket.Finish(outcome == WriteOutcome.Written ? 202 : 503, outcome == WriteOutcome.Written ? "Switchover scheduled" : WhyNot(outcome));
+        ticket.Finish(
+            outcome == WriteOutcome.Written ? 202 : 503,
+            outcome == WriteOutcome.Written ? "Switchover scheduled" : WhyNot(outcome)
+        );
     }
 
     private async Task WriteAsync(NodeView v, Ticket ticket, NodeName leader, NodeName candidate, bool allowSlotLoss)
@@ -137,13 +152,20 @@ internal sealed class RequestEffects(
     }
 
     /// <summary>Over what was there when it was admitted: another member may have admitted another request at the same moment.</summary>
-    private Task<WriteOutcome> PutAsync(NodeView v, string value) => dcs.WriteAsync(
-        DcsRecord.Failover, value, v.Cluster?.Failover.Version, v.At + v.Settings.RetryTimeout, CancellationToken.None);
+    private Task<WriteOutcome> PutAsync(NodeView v, string value) =>
+        dcs.WriteAsync(
+            DcsRecord.Failover,
+            value,
+            v.Cluster?.Failover.Version,
+            v.At + v.Settings.RetryTimeout,
+            CancellationToken.None
+        );
 
     /// <summary>What was not confirmed may be in the store, and is carried out then.</summary>
-    private static string WhyNot(WriteOutcome outcome) => outcome == WriteOutcome.Refused
-        ? "another switchover or failover already in progress"
-        : "The configuration store did not confirm the request, which may be carried out all the same: look at GET /cluster before repeating it";
+    private static string WhyNot(WriteOutcome outcome) =>
+        outcome == WriteOutcome.Refused
+            ? "another switchover or failover already in progress"
+            : "The configuration store did not confirm the request, which may be carried out all the same: look at GET /cluster before repeating it";
 
     private Ticket? Find(long id) => Array.Find(mailbox.Open(), ticket => ticket.Id == id);
 }

@@ -12,7 +12,15 @@ namespace HaAgent.Core.Effects;
 
 /// <summary>Decisions that ask something of the store. None is awaited by the turn: the answer is an event, and wakes the loop.</summary>
 internal sealed class StoreEffects(
-    IDcs dcs, HistoryKeeper history, LiveNode node, Background background, StallMeter stall, Func<bool> arm, TimeProvider clock, ILogger logger)
+    IDcs dcs,
+    HistoryKeeper history,
+    LiveNode node,
+    Background background,
+    StallMeter stall,
+    Func<bool> arm,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     /// <summary>A race is decided by answers that are true for moments: what could not be sent by then is decided anew.</summary>
     private static readonly TimeSpan LongestRace = TimeSpan.FromSeconds(2);
@@ -27,13 +35,20 @@ internal sealed class StoreEffects(
         stall.Sent(v.State.Leadership.RenewAt, sent, v.State.Leadership.Authority);
 
         // Under pause nothing is fenced: a lease that is over there must not leave every later renewal without time to be asked.
-        var limit = v.MayBeWritable() && v.State.Leadership.Authority is not NodeAuthority.None
-            ? Instant.Min(Budget(v), v.Authority.FenceAt)
-            : Budget(v);
+        var limit =
+            v.MayBeWritable() && v.State.Leadership.Authority is not NodeAuthority.None
+                ? Instant.Min(Budget(v), v.Authority.FenceAt)
+                : Budget(v);
         Ask(v, StoreRequest.Renewing, stop => RenewAsync(sent, mayCreate, limit, stop));
     }
 
-    public void Acquire(NodeView v) => Ask(v, StoreRequest.Acquiring, stop => dcs.AcquireAsync(Instant.Min(Budget(v), v.At + LongestRace), stop), request => AfterAcquire(v, request));
+    public void Acquire(NodeView v) =>
+        Ask(
+            v,
+            StoreRequest.Acquiring,
+            stop => dcs.AcquireAsync(Instant.Min(Budget(v), v.At + LongestRace), stop),
+            request => AfterAcquire(v, request)
+        );
 
     public void Reclaim(NodeView v, DcsVersion over)
     {
@@ -47,7 +62,8 @@ internal sealed class StoreEffects(
     /// </summary>
     public void Take(NodeView v)
     {
-        var ttl = v.State.Leadership.StoreTiming is { } timing && timing.Ttl < v.Settings.Ttl ? timing.Ttl : v.Settings.Ttl;
+        var ttl =
+            v.State.Leadership.StoreTiming is { } timing && timing.Ttl < v.Settings.Ttl ? timing.Ttl : v.Settings.Ttl;
         node.Apply(new FirstKeyAsked(LeaseTimes.From(Now, ttl).GuardAt));
         if (arm())
         {
@@ -62,8 +78,7 @@ internal sealed class StoreEffects(
         background.Run(ReleaseAsync(v, release));
     }
 
-    public void CreateInitialize(NodeView v) =>
-        Record("initialize", async () =>
+    public void CreateInitialize(NodeView v) => Record("initialize", async () =>
         {
             var outcome = await dcs.CreateAsync(DcsRecord.Initialize, "", Budget(v), CancellationToken.None);
             if (outcome == WriteOutcome.Written)
@@ -76,21 +91,29 @@ internal sealed class StoreEffects(
         });
 
     public void WriteInitialize(NodeView v, Decision.WriteInitialize write) =>
-        Record("initialize", () => write.KeyExists
-            ? dcs.WriteAsync(DcsRecord.Initialize, write.SystemIdentifier, null, Budget(v), CancellationToken.None)
-            : dcs.CreateAsync(DcsRecord.Initialize, write.SystemIdentifier, Budget(v), CancellationToken.None));
+        Record("initialize", () =>
+            write.KeyExists
+                ? dcs.WriteAsync(DcsRecord.Initialize, write.SystemIdentifier, null, Budget(v), CancellationToken.None)
+                : dcs.CreateAsync(DcsRecord.Initialize, write.SystemIdentifier, Budget(v), CancellationToken.None)
+        );
 
     /// <summary>Only the claim that was seen: after a lost reply there may be another node's.</summary>
     public void DeleteInitialize(NodeView v) =>
-        Record("initialize", () => dcs.DeleteAsync(DcsRecord.Initialize, v.Cluster?.InitializeVersion, Budget(v), CancellationToken.None));
+        Record("initialize", () =>
+            dcs.DeleteAsync(DcsRecord.Initialize, v.Cluster?.InitializeVersion, Budget(v), CancellationToken.None)
+        );
 
     public void WriteConfig(NodeView v, Decision.WriteConfig write, string json) =>
-        Record("config", () => dcs.WriteAsync(DcsRecord.Config, json, write.Version, Budget(v), CancellationToken.None));
+        Record("config", () =>
+            dcs.WriteAsync(DcsRecord.Config, json, write.Version, Budget(v), CancellationToken.None)
+        );
 
     public void ClearFailover(NodeView v, Decision.ClearFailover clear)
     {
         var value = FailoverRecordWriter.Write(NodeName.Nobody, NodeName.Nobody, null);
-        Record("failover", () => dcs.WriteAsync(DcsRecord.Failover, value, clear.Version, Budget(v), CancellationToken.None));
+        Record("failover", () =>
+            dcs.WriteAsync(DcsRecord.Failover, value, clear.Version, Budget(v), CancellationToken.None)
+        );
     }
 
     /// <summary>Over the version that was seen: a number that another has reserved meanwhile is not reserved again.</summary>
@@ -108,21 +131,26 @@ internal sealed class StoreEffects(
     }
 
     /// <summary>Over the version that was seen: a request that was changed or withdrawn meanwhile is not begun.</summary>
-    public void BeginScheduled(NodeView v) =>
-        NameCandidate(v, v.Cluster!.Failover.Candidate); // the decision is about it
+    public void BeginScheduled(NodeView v) => NameCandidate(v, v.Cluster!.Failover.Candidate); // the decision is about it
 
     /// <summary>Rewrites the request as an immediate one for this candidate, unless it has changed meanwhile.</summary>
     public void NameCandidate(NodeView v, NodeName candidate)
     {
         var request = v.Cluster!.Failover; // the decision is about it
         var value = FailoverRecordWriter.Write(request.Leader, candidate, null, request.AllowSlotLoss);
-        Record("failover", () => dcs.WriteAsync(DcsRecord.Failover, value, request.Version, Budget(v), CancellationToken.None));
+        Record("failover", () =>
+            dcs.WriteAsync(DcsRecord.Failover, value, request.Version, Budget(v), CancellationToken.None)
+        );
     }
 
     private static Instant Budget(NodeView v) => v.At + v.Settings.RetryTimeout;
 
     private void Ask(
-        NodeView v, StoreRequest request, Func<CancellationToken, Task<LeaseAnswer>> ask, Func<LeaseAnswer, Task>? afterwards = null)
+        NodeView v,
+        StoreRequest request,
+        Func<CancellationToken, Task<LeaseAnswer>> ask,
+        Func<LeaseAnswer, Task>? afterwards = null
+    )
     {
         node.Apply(new LeaseAsked(request));
         background.Run(AskAsync(v, request, ask, afterwards));
@@ -136,7 +164,11 @@ internal sealed class StoreEffects(
     }
 
     private async Task AskAsync(
-        NodeView v, StoreRequest request, Func<CancellationToken, Task<LeaseAnswer>> ask, Func<LeaseAnswer, Task>? afterwards)
+        NodeView v,
+        StoreRequest request,
+        Func<CancellationToken, Task<LeaseAnswer>> ask,
+        Func<LeaseAnswer, Task>? afterwards
+    )
     {
         var answer = await ask(CancellationToken.None);
         var now = Now;
@@ -166,7 +198,13 @@ internal sealed class StoreEffects(
         // A switchover to somebody else is void with the leader that it named.
         var keep = v.Settings.Pause && request.Candidate == v.Self;
         var value = FailoverRecordWriter.Write(NodeName.Nobody, keep ? request.Candidate : NodeName.Nobody, null);
-        var outcome = await dcs.WriteAsync(DcsRecord.Failover, value, v.Settings.Pause ? request.Version : null, Budget(v), CancellationToken.None);
+        var outcome = await dcs.WriteAsync(
+            DcsRecord.Failover,
+            value,
+            v.Settings.Pause ? request.Version : null,
+            Budget(v),
+            CancellationToken.None
+        );
         LogRecord("failover", outcome);
     }
 
@@ -182,7 +220,10 @@ internal sealed class StoreEffects(
         if (release.FinalPosition.IsKnown)
         {
             var status = StatusRecordWriter.WithOptime(v.Cluster?.Status.Raw, release.FinalPosition);
-            LogRecord("status", await dcs.WriteAsync(DcsRecord.Status, status, null, Budget(v), CancellationToken.None));
+            LogRecord(
+                "status",
+                await dcs.WriteAsync(DcsRecord.Status, status, null, Budget(v), CancellationToken.None)
+            );
         }
     }
 
@@ -199,7 +240,14 @@ internal sealed class StoreEffects(
             await Task.Delay(RecordPause, clock);
         }
 
-        node.Report(new KeyReleased(IsKnown: outcome is WriteOutcome.Written or WriteOutcome.Refused, release.HoldBack, v.Settings.Ttl, Now));
+        node.Report(
+            new KeyReleased(
+                IsKnown: outcome is WriteOutcome.Written or WriteOutcome.Refused,
+                release.HoldBack,
+                v.Settings.Ttl,
+                Now
+            )
+        );
     }
 
     /// <summary>A compare-and-set that the next decision looks for in the picture.</summary>
@@ -235,7 +283,10 @@ internal sealed class StoreEffects(
     {
         switch (answer.Outcome)
         {
-            case LeaseOutcome.Held when request != StoreRequest.Renewing || v.State.Leadership.Authority is not NodeAuthority.Lease || v.State.Leadership.IsUnanswered:
+            case LeaseOutcome.Held
+                when request != StoreRequest.Renewing
+                    || v.State.Leadership.Authority is not NodeAuthority.Lease
+                    || v.State.Leadership.IsUnanswered:
                 EffectsLog.LeaseHeld(logger, answer.GuaranteedFor, now - answer.SentAt);
                 break;
             case LeaseOutcome.NotHeld:

@@ -44,8 +44,15 @@ internal static class CandidateRanking
     /// yields to any that does.
     /// </param>
     public static Outcome Judge(
-        NodeName self, WalPosition mine, Replay replay, int priority, NodeName formerLeader, Timeline clusterTimeline, Func<NodeName, Timeline, Lsn, bool> hasLeft,
-        IEnumerable<PeerReading> answers)
+        NodeName self,
+        WalPosition mine,
+        Replay replay,
+        int priority,
+        NodeName formerLeader,
+        Timeline clusterTimeline,
+        Func<NodeName, Timeline, Lsn, bool> hasLeft,
+        IEnumerable<PeerReading> answers
+    )
     {
         var haveLeft = hasLeft(self, mine.Timeline, mine.Lsn);
         foreach (var reading in answers)
@@ -103,9 +110,19 @@ internal static class CandidateRanking
     /// <summary>Could this peer take over, by its own answer? With a target only if it has everything up to there.</summary>
     /// <param name="target">The final position; unknown: judge by <paramref name="optime"/> and <paramref name="maximumLag"/>.</param>
     /// <param name="clusterTimeline">Known only when <c>check_timeline</c> asks for the comparison.</param>
-    public static bool CanTakeOver(PeerReading? reading, Lsn target, Lsn optime, ByteCount maximumLag, Timeline clusterTimeline)
+    public static bool CanTakeOver(
+        PeerReading? reading,
+        Lsn target,
+        Lsn optime,
+        ByteCount maximumLag,
+        Timeline clusterTimeline
+    )
     {
-        if (reading?.Answer is not PeerAnswer.Answered { InRecovery: true } peer || peer.Tags.NoFailover || peer.WatchdogFailed)
+        if (
+            reading?.Answer is not PeerAnswer.Answered { InRecovery: true } peer
+            || peer.Tags.NoFailover
+            || peer.WatchdogFailed
+        )
         {
             return false;
         }

@@ -7,11 +7,20 @@ namespace HaAgent.Core.Election;
 public interface IPeers
 {
     /// <summary>Asks all of them at once for their answers. Always one reading each, in the order given.</summary>
-    Task<ImmutableArray<PeerReading>> AskAsync(ImmutableArray<PeerAddress> peers, TimeSpan timeout, CancellationToken stop);
+    Task<ImmutableArray<PeerReading>> AskAsync(
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken stop
+    );
 
     /// <summary>Asks all of them at once for the promise to lead nowhere for a while. Always one reading each, in the order given.</summary>
     /// <param name="question">The body of <c>POST /failsafe</c>, JSON.</param>
-    Task<ImmutableArray<ConsentReading>> AskConsentAsync(ImmutableArray<PeerAddress> peers, string question, TimeSpan timeout, CancellationToken stop);
+    Task<ImmutableArray<ConsentReading>> AskConsentAsync(
+        ImmutableArray<PeerAddress> peers,
+        string question,
+        TimeSpan timeout,
+        CancellationToken stop
+    );
 
     /// <summary>Opens the connections that an election will need.</summary>
     void WarmUp(ImmutableArray<PeerAddress> peers);

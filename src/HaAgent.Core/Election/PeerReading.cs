@@ -8,9 +8,7 @@ public sealed record PeerReading(NodeName Name, Instant AskedAt, PeerAnswer Answ
 
 public abstract record PeerAnswer
 {
-    private PeerAnswer()
-    {
-    }
+    private PeerAnswer() { }
 
     /// <param name="Position">The furthest of received and replayed; for a primary its flush position.</param>
     public sealed record Answered(
@@ -20,7 +18,8 @@ public abstract record PeerAnswer
         Tags Tags,
         bool WatchdogFailed,
         string State,
-        string Role) : PeerAnswer
+        string Role
+    ) : PeerAnswer
     {
         /// <summary>It has received more than it shows, and would have to replay that before it could lead.</summary>
         public bool ReplayPaused { get; init; }

@@ -7,7 +7,8 @@ namespace HaAgent.Core.Election;
 public sealed record PeerSurvey
 {
     /// <summary>The latest answer of each member that was asked.</summary>
-    public ImmutableDictionary<NodeName, PeerReading> Answers { get; private init; } = ImmutableDictionary<NodeName, PeerReading>.Empty;
+    public ImmutableDictionary<NodeName, PeerReading> Answers { get; private init; } =
+        ImmutableDictionary<NodeName, PeerReading>.Empty;
 
     /// <summary>
     /// When, since somebody last led, a peer was first found alive and could not be asked; null: none was. How long such peers are waited for
@@ -23,11 +24,13 @@ public sealed record PeerSurvey
     internal PeerSurvey Ended() => this with { AskingSince = null };
 
     /// <summary>What a peer said, or that it is alive and could not be asked.</summary>
-    internal PeerSurvey Answered(PeerReading reading) => this with
-    {
-        Answers = Answers.SetItem(reading.Name, reading),
-        UnheardSince = UnheardSince ?? (reading.Answer is PeerAnswer.Unreachable { Why: PeerSilence.TlsFailed } ? reading.AskedAt : null),
-    };
+    internal PeerSurvey Answered(PeerReading reading) =>
+        this with
+        {
+            Answers = Answers.SetItem(reading.Name, reading),
+            UnheardSince = UnheardSince
+                ?? (reading.Answer is PeerAnswer.Unreachable { Why: PeerSilence.TlsFailed } ? reading.AskedAt : null),
+        };
 
     /// <summary>What was said before does not count for what is to be decided now.</summary>
     internal PeerSurvey Anew() => this with { Answers = ImmutableDictionary<NodeName, PeerReading>.Empty };

@@ -44,7 +44,12 @@ public sealed record FailsafeState
     /// <summary>The answers are to what was asked last, under the present right.</summary>
     internal bool Awaits(ConsentHeard heard) => AskingSince == heard.SentAt;
 
-    internal FailsafeState Heard(ConsentHeard heard) => this with { AskingSince = null, AskAgainAt = heard.PromisedFor is null ? heard.At + Pause : default };
+    internal FailsafeState Heard(ConsentHeard heard) =>
+        this with
+        {
+            AskingSince = null,
+            AskAgainAt = heard.PromisedFor is null ? heard.At + Pause : default,
+        };
 
     internal FailsafeState Heard(SlotsPassed slots) => this with { Passed = Passed.SetItems(slots.Positions) };
 
@@ -53,7 +58,12 @@ public sealed record FailsafeState
     internal FailsafeState BeingListed() => this with { Listed = null, IsListing = true };
 
     /// <summary>An answer from before the present right says nothing: another may have led, and written its own list.</summary>
-    internal FailsafeState ListedAs(ImmutableSortedDictionary<string, string>? members) => this with { Listed = IsListing ? members : null, IsListing = false };
+    internal FailsafeState ListedAs(ImmutableSortedDictionary<string, string>? members) =>
+        this with
+        {
+            Listed = IsListing ? members : null,
+            IsListing = false,
+        };
 
     /// <summary>The right to lead is a new one.</summary>
     internal FailsafeState LeadsAnew() => this with { Listed = null, IsListing = false, AskingSince = null };
@@ -73,13 +83,19 @@ public sealed record FailsafeState
                 Passed = Passed.Clear(),
                 MayRelyOnMembers = isOn || (MayRelyOnMembers && LeaderKey == key),
                 IsUnlisted = false,
-                Promise = Promise is { IsKeySeen: false } promise && asOf > promise.GivenAt ? promise with { IsKeySeen = true } : Promise,
+                Promise =
+                    Promise is { IsKeySeen: false } promise && asOf > promise.GivenAt
+                        ? promise with
+                        {
+                            IsKeySeen = true,
+                        }
+                        : Promise,
             };
         }
 
         // An unreadable list may have replaced one without this node.
-        var mayBeLeftOut = cluster.IsUnreadable(DcsRecord.Failsafe)
-            || (list is { IsEmpty: false } && !list.ContainsKey(self.Value));
+        var mayBeLeftOut =
+            cluster.IsUnreadable(DcsRecord.Failsafe) || (list is { IsEmpty: false } && !list.ContainsKey(self.Value));
         return this with
         {
             LastList = list,

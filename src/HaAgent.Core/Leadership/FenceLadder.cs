@@ -32,8 +32,11 @@ internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, T
     {
         var begun = Instant.Now(clock);
         var left = deadline - begun;
-        if (left > ShortestOrderly && postgres.Signal(StopMode.Fast)
-            && await ByAsync(begun + (left / 2), limit => postgres.WaitForNoClientBackendsAsync(limit, stop)))
+        if (
+            left > ShortestOrderly
+            && postgres.Signal(StopMode.Fast)
+            && await ByAsync(begun + (left / 2), limit => postgres.WaitForNoClientBackendsAsync(limit, stop))
+        )
         {
             LeadershipLog.Fenced(logger, StopMode.Fast, Instant.Now(clock) - begun);
             guard.TryDisarm(onlyIfNothingRuns: false); // none can come either: the rest of the stop may take as long as it likes
@@ -44,7 +47,12 @@ internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, T
         }
 
         postgres.Signal(StopMode.Immediate);
-        if (await HasExitedByAsync(Instant.Max(deadline, Instant.Now(clock) + (left > TimeSpan.Zero ? LastChance : NoChance)), stop))
+        if (
+            await HasExitedByAsync(
+                Instant.Max(deadline, Instant.Now(clock) + (left > TimeSpan.Zero ? LastChance : NoChance)),
+                stop
+            )
+        )
         {
             LeadershipLog.Fenced(logger, StopMode.Immediate, Instant.Now(clock) - begun);
             guard.TryDisarm(onlyIfNothingRuns: true); // now: on a busy machine the deadline may come before the loop's next turn
@@ -55,8 +63,7 @@ internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, T
         do
         {
             postgres.Kill();
-        }
-        while (!await HasExitedByAsync(Instant.Now(clock) + BetweenKills, stop));
+        } while (!await HasExitedByAsync(Instant.Now(clock) + BetweenKills, stop));
         guard.TryDisarm(onlyIfNothingRuns: true);
     }
 
@@ -73,7 +80,8 @@ internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, T
             _ => ended.Set(),
             CancellationToken.None,
             TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
+            TaskScheduler.Default
+        );
         await ended.SleepAsync(clock, limit);
         return answer.IsCompleted && await answer;
     }

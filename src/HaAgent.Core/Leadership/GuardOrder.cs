@@ -5,9 +5,7 @@ namespace HaAgent.Core.Leadership;
 /// <summary>What the lease guard is to be told.</summary>
 public abstract record GuardOrder
 {
-    private GuardOrder()
-    {
-    }
+    private GuardOrder() { }
 
     /// <summary>Nothing new.</summary>
     public sealed record Leave : GuardOrder;

@@ -6,12 +6,24 @@ namespace HaAgent.Core.Leadership;
 /// <summary>Log lines about late renewals and the end of a fenced server.</summary>
 internal static partial class LeadershipLog
 {
-    [LoggerMessage(EventId = 1005, Level = LogLevel.Warning, Message = "The lease renewal that was due left {Late} late")]
+    [LoggerMessage(
+        EventId = 1005,
+        Level = LogLevel.Warning,
+        Message = "The lease renewal that was due left {Late} late"
+    )]
     public static partial void LateRenewal(ILogger logger, TimeSpan late);
 
-    [LoggerMessage(EventId = 2011, Level = LogLevel.Warning, Message = "Fenced by a {Mode} stop: no client backend was left after {Took}")]
+    [LoggerMessage(
+        EventId = 2011,
+        Level = LogLevel.Warning,
+        Message = "Fenced by a {Mode} stop: no client backend was left after {Took}"
+    )]
     public static partial void Fenced(ILogger logger, StopMode mode, TimeSpan took);
 
-    [LoggerMessage(EventId = 2012, Level = LogLevel.Error, Message = "PostgreSQL did not stop within {Took}: killing its processes")]
+    [LoggerMessage(
+        EventId = 2012,
+        Level = LogLevel.Error,
+        Message = "PostgreSQL did not stop within {Took}: killing its processes"
+    )]
     public static partial void Killing(ILogger logger, TimeSpan took);
 }

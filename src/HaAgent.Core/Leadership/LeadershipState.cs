@@ -65,7 +65,10 @@ public sealed record LeadershipState
     /// </summary>
     internal LeadershipState Woken(Instant at) =>
         Authority is NodeAuthority.Lease lease && !IsUnanswered && at - lease.Times.SentAt >= RenewalAge
-            ? this with { RenewAt = Instant.Min(RenewAt, at) }
+            ? this with
+            {
+                RenewAt = Instant.Min(RenewAt, at),
+            }
             : this;
 
     /// <summary>A primary was found whose lease is not known: it may be one that still holds.</summary>
@@ -91,7 +94,8 @@ public sealed record LeadershipState
             case LeaseOutcome.Held:
                 // Asked before the ttl was lowered: the next request may put the key on the shorter lease, and its answer be lost.
                 var answer = answered.Answer;
-                var length = StoreTiming is { } told && told.Ttl < answer.GuaranteedFor ? told.Ttl : answer.GuaranteedFor;
+                var length =
+                    StoreTiming is { } told && told.Ttl < answer.GuaranteedFor ? told.Ttl : answer.GuaranteedFor;
                 var times = LeaseTimes.From(answer.SentAt, length);
                 return heard with
                 {
@@ -126,7 +130,11 @@ public sealed record LeadershipState
 
     /// <summary>The key is about to be given away. What is being given away is not relied on any more, whatever becomes of the request.</summary>
     internal LeadershipState BeingReleased() =>
-        WithoutLock() with { Pending = StoreRequest.Releasing, ReclaimUntil = null };
+        WithoutLock() with
+        {
+            Pending = StoreRequest.Releasing,
+            ReclaimUntil = null,
+        };
 
     internal LeadershipState Released(KeyReleased released)
     {
@@ -146,24 +154,41 @@ public sealed record LeadershipState
 
     /// <summary>The members have agreed. That prolongs a right which still holds; one that has ended does not come back.</summary>
     internal LeadershipState Agreed(LeaseTimes times, Instant at) =>
-        IsUnbroken && !Authority.HasRunOut(at) && times.LeaseEnd > Authority.Until ? this with { Authority = new NodeAuthority.Consent(times) } : this;
+        IsUnbroken && !Authority.HasRunOut(at) && times.LeaseEnd > Authority.Until
+            ? this with
+            {
+                Authority = new NodeAuthority.Consent(times),
+            }
+            : this;
 
     /// <summary>After a fence: a lease that merely ran short may have been renewed meanwhile, and serves what comes after.</summary>
     internal LeadershipState Fenced(bool mayKeepLease, Instant at) =>
         mayKeepLease && Authority is NodeAuthority.Lease && !Authority.HasRunOut(at)
             ? this
-            : WithoutLock() with { ReclaimUntil = null };
+            : WithoutLock() with
+            {
+                ReclaimUntil = null,
+            };
 
     private LeadershipState WithoutLock() =>
-        this with { Authority = new NodeAuthority.None(), Origin = LockOrigin.Inherited, RefusedDeadline = null };
+        this with
+        {
+            Authority = new NodeAuthority.None(),
+            Origin = LockOrigin.Inherited,
+            RefusedDeadline = null,
+        };
 
     /// <summary>What is relied on ends no later than a lease that is asked for from now on.</summary>
-    internal LeadershipState Retimed(Timing timing, Instant at) => StoreTiming?.Ttl == timing.Ttl
-        ? this with { StoreTiming = timing }
-        : this with
-        {
-            StoreTiming = timing,
-            Authority = Authority.NoLongerThan(LeaseTimes.From(at, timing.Ttl)),
-            RenewAt = Authority is NodeAuthority.Lease ? Instant.Min(RenewAt, at) : RenewAt,
-        };
+    internal LeadershipState Retimed(Timing timing, Instant at) =>
+        StoreTiming?.Ttl == timing.Ttl
+            ? this with
+            {
+                StoreTiming = timing,
+            }
+            : this with
+            {
+                StoreTiming = timing,
+                Authority = Authority.NoLongerThan(LeaseTimes.From(at, timing.Ttl)),
+                RenewAt = Authority is NodeAuthority.Lease ? Instant.Min(RenewAt, at) : RenewAt,
+            };
 }

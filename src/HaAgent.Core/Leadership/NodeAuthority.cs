@@ -5,9 +5,7 @@ namespace HaAgent.Core.Leadership;
 /// <summary>The right of this node's PostgreSQL to be writable, until an instant. What a primary needs, whoever leads.</summary>
 public abstract record NodeAuthority
 {
-    private NodeAuthority()
-    {
-    }
+    private NodeAuthority() { }
 
     /// <summary>From this instant on it must not be writable.</summary>
     public abstract Instant Until { get; }
@@ -82,7 +80,8 @@ public abstract record NodeAuthority
         public override Instant FenceAt => DecideBy - Margin;
         public override Instant GuardAt => DecideBy;
 
-        public override NodeAuthority NoLongerThan(LeaseTimes fresh) => fresh.GuardAt < DecideBy ? new Provisional(fresh.GuardAt) : this;
+        public override NodeAuthority NoLongerThan(LeaseTimes fresh) =>
+            fresh.GuardAt < DecideBy ? new Provisional(fresh.GuardAt) : this;
     }
 
     public sealed record None : NodeAuthority

@@ -11,5 +11,6 @@ public sealed record Promise(NodeName To, Instant GivenAt, Instant Until)
     public bool IsKeySeen { get; init; }
 
     /// <summary>The later end counts: a shorter promise takes back nothing.</summary>
-    internal Promise After(Promise? earlier) => earlier is null ? this : this with { Until = Instant.Max(Until, earlier.Until) };
+    internal Promise After(Promise? earlier) =>
+        earlier is null ? this : this with { Until = Instant.Max(Until, earlier.Until) };
 }

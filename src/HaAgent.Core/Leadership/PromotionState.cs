@@ -21,12 +21,28 @@ public sealed record PromotionState
     internal static PromotionState None { get; } = new();
 
     /// <summary>A promotion that was cut short may have used the number.</summary>
-    internal PromotionState NumberMayBeUsed() => this with { Reserved = default, DeniedSince = null, MayGoWithoutNumber = false };
+    internal PromotionState NumberMayBeUsed() =>
+        this with
+        {
+            Reserved = default,
+            DeniedSince = null,
+            MayGoWithoutNumber = false,
+        };
 
     /// <summary>One denial may be a moment's overload, and silence denies nothing.</summary>
-    internal PromotionState NumberAnswered(TimelineAnswered answered) => answered.Outcome != WriteOutcome.Denied
-        ? this with { Reserved = answered.Outcome == WriteOutcome.Written ? answered.Next : Reserved, DeniedSince = null, MayGoWithoutNumber = false }
-        : this with { DeniedSince = DeniedSince ?? answered.At, MayGoWithoutNumber = DeniedSince + answered.LoopWait <= answered.At };
+    internal PromotionState NumberAnswered(TimelineAnswered answered) =>
+        answered.Outcome != WriteOutcome.Denied
+            ? this with
+            {
+                Reserved = answered.Outcome == WriteOutcome.Written ? answered.Next : Reserved,
+                DeniedSince = null,
+                MayGoWithoutNumber = false,
+            }
+            : this with
+            {
+                DeniedSince = DeniedSince ?? answered.At,
+                MayGoWithoutNumber = DeniedSince + answered.LoopWait <= answered.At,
+            };
 
     internal PromotionState Came(PromotionStep to) => this with { Step = to };
 

@@ -53,24 +53,78 @@ public sealed class Agent : IDisposable
         _node = new(parts.Identity, _wake);
         _faults = new(parts.Clock, _logger);
         _background = new(_wake, _faults);
-        _jobs = new(parts.Postgres, parts.Scripts, parts.Settings, parts.Guard, _background, parts.Clock, _logger) { Order = Order };
+        _jobs = new(parts.Postgres, parts.Scripts, parts.Settings, parts.Guard, _background, parts.Clock, _logger)
+        {
+            Order = Order,
+        };
         _ladder = new(parts.Postgres, parts.Guard, parts.Alarms, _logger);
         _record = new(parts.Record, _node, _background, parts.Clock, _logger);
         var stall = new StallMeter(_logger);
         _failsafe = new(parts.Peers, parts.Promises, _node, _background, parts.Clock, _logger);
         var requests = new RequestEffects(
-            parts.Dcs, parts.Settings, parts.Mailbox, _failsafe, _jobs, _node, _background);
-        var store = new StoreEffects(parts.Dcs, new(parts.Dcs, parts.Postgres), _node, _background, stall, () => Order().GiveTo(parts.Guard), parts.Clock, _logger);
-        var executor = new Executor(store, requests, _failsafe, _jobs, parts.Peers, parts.Postgres, _ladder, parts.Settings, _node, _background, parts.Clock, _logger);
+            parts.Dcs,
+            parts.Settings,
+            parts.Mailbox,
+            _failsafe,
+            _jobs,
+            _node,
+            _background
+        );
+        var store = new StoreEffects(
+            parts.Dcs,
+            new(parts.Dcs, parts.Postgres),
+            _node,
+            _background,
+            stall,
+            () => Order().GiveTo(parts.Guard),
+            parts.Clock,
+            _logger
+        );
+        var executor = new Executor(
+            store,
+            requests,
+            _failsafe,
+            _jobs,
+            parts.Peers,
+            parts.Postgres,
+            _ladder,
+            parts.Settings,
+            _node,
+            _background,
+            parts.Clock,
+            _logger
+        );
         var announcer = new Announcer(parts.Scripts, parts.Settings, _node);
-        var upkeep = new UpkeepRunner(parts.Dcs, parts.Postgres, parts.Peers, announcer, _node, _background, parts.Clock, _logger);
+        var upkeep = new UpkeepRunner(
+            parts.Dcs,
+            parts.Postgres,
+            parts.Peers,
+            announcer,
+            _node,
+            _background,
+            parts.Clock,
+            _logger
+        );
         var times = new TimesInForce(parts, _node, _logger);
         var sync = new SyncKeeper(parts.Dcs, parts.Postgres, _node, _background, parts.Clock, _logger);
         var slots = new LogicalSlotKeeper(parts.Postgres, new(parts.Dcs, _logger), _node, _background, _logger);
         var publisher = new StatusPublisher(parts.Board, parts.Identity, stall, _meter, _faults, parts.Clock);
         _cycle = new(
-            parts, _node, _jobs, executor, requests, announcer, upkeep, sync, slots, times, publisher,
-            _record, _faults, _logger);
+            parts,
+            _node,
+            _jobs,
+            executor,
+            requests,
+            announcer,
+            upkeep,
+            sync,
+            slots,
+            times,
+            publisher,
+            _record,
+            _faults,
+            _logger
+        );
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
         _jobs.Ended += OnJobEnded;
@@ -144,14 +198,22 @@ public sealed class Agent : IDisposable
         // A server that does not answer must not use up what is left of a short lease: the store is to be asked too.
         var predecessor = _parts.Guard.Predecessor;
         var left = predecessor - Now;
-        await _parts.Postgres.ProbeAsync(Now + (left < FirstProbe * 2 ? left.Value / 2 : FirstProbe), CancellationToken.None);
+        await _parts.Postgres.ProbeAsync(
+            Now + (left < FirstProbe * 2 ? left.Value / 2 : FirstProbe),
+            CancellationToken.None
+        );
         _failsafe.Adopt();
         _record.Load();
         var view = _cycle.Look();
         _node.Apply(new Adopted(view, predecessor));
         if (_node.State.Leadership.Authority is NodeAuthority.Provisional unknown)
         {
-            LoopLog.Adopted(_logger, view.Postgres.InRecovery == false ? "primary" : "possibly primary", unknown.DecideBy - view.At, predecessor is not null);
+            LoopLog.Adopted(
+                _logger,
+                view.Postgres.InRecovery == false ? "primary" : "possibly primary",
+                unknown.DecideBy - view.At,
+                predecessor is not null
+            );
         }
 
         _nextTick = Now;
@@ -224,7 +286,12 @@ public sealed class Agent : IDisposable
     private Instant AuthorityInstant()
     {
         var memory = _node.State;
-        if (_cycle.LastView is not { } seen || memory.Server.IsBeingFenced || memory.Leadership.Authority is not (NodeAuthority.Lease or NodeAuthority.Consent or NodeAuthority.Provisional))
+        if (
+            _cycle.LastView is not { } seen
+            || memory.Server.IsBeingFenced
+            || memory.Leadership.Authority
+                is not (NodeAuthority.Lease or NodeAuthority.Consent or NodeAuthority.Provisional)
+        )
         {
             return Instant.Never;
         }
@@ -241,7 +308,9 @@ public sealed class Agent : IDisposable
 
     /// <summary>When a restart is scheduled that the last turn did not find due. The wall clock may be set meanwhile: each tick looks again.</summary>
     private Instant ScheduleInstant() =>
-        _cycle.LastView is { } seen && _node.State.ScheduledRestart is { } plan && plan.At > seen.Utc ? seen.InstantOf(plan.At) : Instant.Never;
+        _cycle.LastView is { } seen && _node.State.ScheduledRestart is { } plan && plan.At > seen.Utc
+            ? seen.InstantOf(plan.At)
+            : Instant.Never;
 
     private TimeSpan? StandbyProbeDelay() => _cycle.LastView is { } seen ? SyncView.LookAgainAfter(seen) : null;
 
@@ -283,8 +352,13 @@ public sealed class Agent : IDisposable
     private void TellGuardOfRenewal(NodeEvent happened, NodeState after)
     {
         // A picture that shows the key lost is newer than the answer.
-        if (happened is LeaseAnswered { Answer.Outcome: LeaseOutcome.Held }
-            && _cycle.Look() is var view && !view.LeaderIsAnother() && !view.Unlocked() && GuardOrders.For(view) is GuardOrder.Arm order)
+        if (
+            happened is LeaseAnswered { Answer.Outcome: LeaseOutcome.Held }
+            && _cycle.Look() is var view
+            && !view.LeaderIsAnother()
+            && !view.Unlocked()
+            && GuardOrders.For(view) is GuardOrder.Arm order
+        )
         {
             _lastOrder = order.GiveTo(_parts.Guard) ? order : null;
         }

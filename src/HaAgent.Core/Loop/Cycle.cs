@@ -15,8 +15,21 @@ namespace HaAgent.Core.Loop;
 
 /// <summary>One chain of turns: look, decide, act, until there is nothing to do but wait.</summary>
 internal sealed class Cycle(
-    AgentParts parts, LiveNode node, JobRunner jobs, Executor executor, RequestEffects requests, Announcer announcer, UpkeepRunner upkeep, SyncKeeper sync, LogicalSlotKeeper logicalSlots, TimesInForce times,
-    StatusPublisher publisher, NodeRecordKeeper record, FaultBarrier faults, ILogger logger)
+    AgentParts parts,
+    LiveNode node,
+    JobRunner jobs,
+    Executor executor,
+    RequestEffects requests,
+    Announcer announcer,
+    UpkeepRunner upkeep,
+    SyncKeeper sync,
+    LogicalSlotKeeper logicalSlots,
+    TimesInForce times,
+    StatusPublisher publisher,
+    NodeRecordKeeper record,
+    FaultBarrier faults,
+    ILogger logger
+)
 {
     /// <summary>More turns than this without settling is a fault in the rules.</summary>
     private const int Bound = 16;
@@ -73,8 +86,11 @@ internal sealed class Cycle(
     public NodeView Look()
     {
         var dcs = parts.Dcs.Latest;
-        if (dcs is DcsReading.Answered { Cluster: { Config: { } config } cluster } && config != _configSeen
-            && !node.State.RejectsConfigOf(cluster, parts.Identity.Name, Instant.Now(parts.Clock)))
+        if (
+            dcs is DcsReading.Answered { Cluster: { Config: { } config } cluster }
+            && config != _configSeen
+            && !node.State.RejectsConfigOf(cluster, parts.Identity.Name, Instant.Now(parts.Clock))
+        )
         {
             faults.Run("the dynamic configuration", () => Accept(config));
         }
@@ -87,9 +103,18 @@ internal sealed class Cycle(
             Effective(parts.Settings.Current),
             node.State,
             jobs.Current,
-            [.. parts.Mailbox.Open().Select(ticket => new RequestView(ticket.Id, ticket.Request, ticket.AskedAt, ticket.IsAdmitted))],
-            parts.Random.Next())
-        { IsTick = _tickDue, Guard = parts.Guard.Latest, Utc = parts.Clock.GetUtcNow() };
+            [
+                .. parts
+                    .Mailbox.Open()
+                    .Select(ticket => new RequestView(ticket.Id, ticket.Request, ticket.AskedAt, ticket.IsAdmitted)),
+            ],
+            parts.Random.Next()
+        )
+        {
+            IsTick = _tickDue,
+            Guard = parts.Guard.Latest,
+            Utc = parts.Clock.GetUtcNow(),
+        };
     }
 
     /// <summary>
@@ -97,10 +122,14 @@ internal sealed class Cycle(
     /// </summary>
     private HaSettings Effective(HaSettings settings)
     {
-        settings = node.State.Store.ShortTimes.InForce && settings.Short is { } shorter ? settings.With(shorter) : settings;
+        settings =
+            node.State.Store.ShortTimes.InForce && settings.Short is { } shorter ? settings.With(shorter) : settings;
         settings = SyncRelease.Announced(settings, node.State);
         return !settings.Tags.NoFailover && WhyNotLead.Barred(node.State, settings, parts.Guard.Latest) is not null
-            ? settings with { Tags = settings.Tags.WithNoFailover() }
+            ? settings with
+            {
+                Tags = settings.Tags.WithNoFailover(),
+            }
             : settings;
     }
 
@@ -111,7 +140,10 @@ internal sealed class Cycle(
         if (!view.StoreIsSilent() && !view.IsForeignCluster() && !view.State.NameIsTaken)
         {
             await parts.Dcs.WriteMemberAsync(
-                MemberRecordDuty.Json(view, parts.Identity), Instant.Now(parts.Clock) + TimeSpan.FromSeconds(1), CancellationToken.None);
+                MemberRecordDuty.Json(view, parts.Identity),
+                Instant.Now(parts.Clock) + TimeSpan.FromSeconds(1),
+                CancellationToken.None
+            );
         }
     }
 
@@ -124,8 +156,10 @@ internal sealed class Cycle(
     private void StartUpkeep(NodeView view)
     {
         // Positions are published after the renewal of their tick, not beside it.
-        if (view.State.Leadership.Pending == StoreRequest.None
-            && upkeep.Start(view, DueUpkeep.Due(view, parts.Identity, faults)))
+        if (
+            view.State.Leadership.Pending == StoreRequest.None
+            && upkeep.Start(view, DueUpkeep.Due(view, parts.Identity, faults))
+        )
         {
             _tickDue = false;
         }
@@ -186,6 +220,12 @@ internal sealed class Cycle(
     private bool IsNews(Ruled ruled) => !IsPassing(ruled) && _lastLogged != (ruled.RuleId, ruled.Decision.Reason.Id);
 
     private static bool IsPassing(Ruled ruled) =>
-        ruled.Decision.Reason.Id is ReasonId.RenewalDue or ReasonId.LeaseRequestUnderWay or ReasonId.HandOverWaiting or ReasonId.HandOverAsk
-            or ReasonId.RacePeersAsked or ReasonId.MembersAsked or ReasonId.PromiseAdmitted;
+        ruled.Decision.Reason.Id
+            is ReasonId.RenewalDue
+                or ReasonId.LeaseRequestUnderWay
+                or ReasonId.HandOverWaiting
+                or ReasonId.HandOverAsk
+                or ReasonId.RacePeersAsked
+                or ReasonId.MembersAsked
+                or ReasonId.PromiseAdmitted;
 }

@@ -35,7 +35,8 @@ internal sealed class KnownLines(ILogger logger)
             case Decision.ClearFailover:
                 LoopLog.ClearingRequest(logger);
                 break;
-            case Decision.Wait { Reason.Id: ReasonId.RequestAwaitsSchedule } when v.Cluster?.Failover.ScheduledAt is { } at && at != _awaited:
+            case Decision.Wait { Reason.Id: ReasonId.RequestAwaitsSchedule }
+                when v.Cluster?.Failover.ScheduledAt is { } at && at != _awaited:
                 _awaited = at;
                 LoopLog.AwaitingSwitchover(logger, Settings.IsoTime.Text(at), (int)(at - v.Utc).TotalSeconds);
                 break;
@@ -53,7 +54,10 @@ internal sealed class KnownLines(ILogger logger)
         {
             LoopLog.PeerIsAhead(logger, peer);
         }
-        else if (reason.Id == ReasonId.AnotherHasPriority && Candidates.Of(v, peer)?.Answer is PeerAnswer.Answered answer)
+        else if (
+            reason.Id == ReasonId.AnotherHasPriority
+            && Candidates.Of(v, peer)?.Answer is PeerAnswer.Answered answer
+        )
         {
             LoopLog.PeerHasPriority(logger, peer, answer.Tags.FailoverPriority, v.Settings.Tags.FailoverPriority);
         }
@@ -65,10 +69,11 @@ internal sealed class KnownLines(ILogger logger)
         _yieldedTo = (reason.Id, peer);
     }
 
-    private static string Kind(ReasonId fenced) => fenced switch
-    {
-        ReasonId.AnotherLeads or ReasonId.LeaderKeyGone => "immediate-nolock",
-        ReasonId.AuthorityRanOut or ReasonId.AuthorityNearlyRanOut or ReasonId.AdoptionNotConfirmed => "offline",
-        _ => "immediate",
-    };
+    private static string Kind(ReasonId fenced) =>
+        fenced switch
+        {
+            ReasonId.AnotherLeads or ReasonId.LeaderKeyGone => "immediate-nolock",
+            ReasonId.AuthorityRanOut or ReasonId.AuthorityNearlyRanOut or ReasonId.AdoptionNotConfirmed => "offline",
+            _ => "immediate",
+        };
 }

@@ -21,42 +21,78 @@ internal static partial class LoopLog
     [LoggerMessage(EventId = 1003, Level = LogLevel.Warning, Message = "Loop time exceeded, rescheduling immediately.")]
     public static partial void LoopTimeExceeded(ILogger logger);
 
-    [LoggerMessage(EventId = 1004, Level = LogLevel.Critical,
-        Message = "Internal error in the lease or fencing code; fencing the local PostgreSQL and exiting")]
+    [LoggerMessage(
+        EventId = 1004,
+        Level = LogLevel.Critical,
+        Message = "Internal error in the lease or fencing code; fencing the local PostgreSQL and exiting"
+    )]
     public static partial void BrokenPromise(ILogger logger, Exception exception);
 
-    [LoggerMessage(EventId = 1006, Level = LogLevel.Error, Message = "{Turns} turns in one cycle did not settle; the last rules were {Rules}")]
+    [LoggerMessage(
+        EventId = 1006,
+        Level = LogLevel.Error,
+        Message = "{Turns} turns in one cycle did not settle; the last rules were {Rules}"
+    )]
     public static partial void DidNotSettle(ILogger logger, int turns, string rules);
 
-    [LoggerMessage(EventId = 1008, Level = LogLevel.Information,
-        Message = "Found PostgreSQL running as {Role}; its right to write is decided {Within} from now at the latest (deadline left by a predecessor: {HasPredecessor})")]
+    [LoggerMessage(
+        EventId = 1008,
+        Level = LogLevel.Information,
+        Message = "Found PostgreSQL running as {Role}; its right to write is decided {Within} from now at the latest (deadline left by a predecessor: {HasPredecessor})"
+    )]
     public static partial void Adopted(ILogger logger, string role, TimeSpan within, bool hasPredecessor);
 
-    [LoggerMessage(EventId = 1020, Level = LogLevel.Warning,
-        Message = "{Asked} is below what every member can keep: {Node} has not said that it can (feature short-ttl). Using {InForce}")]
+    [LoggerMessage(
+        EventId = 1020,
+        Level = LogLevel.Warning,
+        Message = "{Asked} is below what every member can keep: {Node} has not said that it can (feature short-ttl). Using {InForce}"
+    )]
     public static partial void ShortTimesHindered(ILogger logger, Timing asked, NodeName node, Timing inForce);
 
-    [LoggerMessage(EventId = 1021, Level = LogLevel.Information,
-        Message = "{Asked} comes into force when every member seen has said for {For} s that it can keep it. Until then {InForce}")]
+    [LoggerMessage(
+        EventId = 1021,
+        Level = LogLevel.Information,
+        Message = "{Asked} comes into force when every member seen has said for {For} s that it can keep it. Until then {InForce}"
+    )]
     public static partial void ShortTimesAwaited(ILogger logger, Timing asked, double @for, Timing inForce);
 
-    [LoggerMessage(EventId = 1022, Level = LogLevel.Information,
-        Message = "{Asked} comes into force when the leader {Leader} uses it. Until then {InForce}")]
+    [LoggerMessage(
+        EventId = 1022,
+        Level = LogLevel.Information,
+        Message = "{Asked} comes into force when the leader {Leader} uses it. Until then {InForce}"
+    )]
     public static partial void ShortTimesNotLed(ILogger logger, Timing asked, NodeName leader, Timing inForce);
 
-    [LoggerMessage(EventId = 1023, Level = LogLevel.Information, Message = "{InForce} is in force: every member seen in the last hour can keep it")]
+    [LoggerMessage(
+        EventId = 1023,
+        Level = LogLevel.Information,
+        Message = "{InForce} is in force: every member seen in the last hour can keep it"
+    )]
     public static partial void ShortTimesInForce(ILogger logger, Timing inForce);
 
     [LoggerMessage(EventId = 2001, Level = LogLevel.Information, Message = "{Reason} (rule {RuleId})")]
     public static partial void Decided(ILogger logger, string reason, string ruleId, ReasonId reasonId);
 
-    [LoggerMessage(EventId = 2010, Level = LogLevel.Warning,
-        Message = "Fencing {Node} within {Within}: {Reason} (rule {RuleId}, authority left {AuthorityLeft})")]
+    [LoggerMessage(
+        EventId = 2010,
+        Level = LogLevel.Warning,
+        Message = "Fencing {Node} within {Within}: {Reason} (rule {RuleId}, authority left {AuthorityLeft})"
+    )]
     public static partial void Fencing(
-        ILogger logger, NodeName node, TimeSpan within, string reason, string ruleId, TimeSpan authorityLeft, ReasonId reasonId);
+        ILogger logger,
+        NodeName node,
+        TimeSpan within,
+        string reason,
+        string ruleId,
+        TimeSpan authorityLeft,
+        ReasonId reasonId
+    );
 
-    [LoggerMessage(EventId = 2013, Level = LogLevel.Error,
-        Message = "The lease guard has fired: its deadline came and this agent had not moved it. PostgreSQL was ended without it")]
+    [LoggerMessage(
+        EventId = 2013,
+        Level = LogLevel.Error,
+        Message = "The lease guard has fired: its deadline came and this agent had not moved it. PostgreSQL was ended without it"
+    )]
     public static partial void GuardFired(ILogger logger);
 
     [LoggerMessage(EventId = 1101, Level = LogLevel.Error, Message = "Error communicating with DCS")]
@@ -68,13 +104,24 @@ internal static partial class LoopLog
     [LoggerMessage(EventId = 1103, Level = LogLevel.Information, Message = "Cleaning up failover key")]
     public static partial void ClearingRequest(ILogger logger);
 
-    [LoggerMessage(EventId = 1104, Level = LogLevel.Information, Message = "Awaiting switchover at {At} (in {Seconds} seconds)")]
+    [LoggerMessage(
+        EventId = 1104,
+        Level = LogLevel.Information,
+        Message = "Awaiting switchover at {At} (in {Seconds} seconds)"
+    )]
     public static partial void AwaitingSwitchover(ILogger logger, string at, int seconds);
 
-    [LoggerMessage(EventId = 1105, Level = LogLevel.Information, Message = "Wal position of {Peer} is ahead of my wal position")]
+    [LoggerMessage(
+        EventId = 1105,
+        Level = LogLevel.Information,
+        Message = "Wal position of {Peer} is ahead of my wal position"
+    )]
     public static partial void PeerIsAhead(ILogger logger, NodeName peer);
 
-    [LoggerMessage(EventId = 1106, Level = LogLevel.Information,
-        Message = "{Peer} has equally tolerable WAL position and priority {Theirs}, while this node has priority {Mine}")]
+    [LoggerMessage(
+        EventId = 1106,
+        Level = LogLevel.Information,
+        Message = "{Peer} has equally tolerable WAL position and priority {Theirs}, while this node has priority {Mine}"
+    )]
     public static partial void PeerHasPriority(ILogger logger, NodeName peer, int theirs, int mine);
 }

@@ -12,8 +12,13 @@ namespace HaAgent.Core.Loop;
 
 /// <summary>From a view and its decision to what the REST API answers from.</summary>
 internal sealed class StatusPublisher(
-    StatusBoard board, NodeIdentity identity, StallMeter stall, LoopMeter meter, FaultBarrier faults,
-    TimeProvider clock)
+    StatusBoard board,
+    NodeIdentity identity,
+    StallMeter stall,
+    LoopMeter meter,
+    FaultBarrier faults,
+    TimeProvider clock
+)
 {
     private DateTimeOffset? _dcsLastSeen;
     private DcsReading.Answered? _lastPicture;
@@ -28,41 +33,44 @@ internal sealed class StatusPublisher(
         }
 
         faults.Run("the loop's metrics", () => meter.Decided(v, ruled.Decision));
-        board.Publish(new NodeStatus
-        {
-            Name = v.Self,
-            Scope = identity.Scope,
-            PublishedAt = v.At,
-            ValidUntil = v.At + Validity(v.Settings),
-            LeaderUntil = LeaderUntil(v),
-            NextRun = nextRun,
-            State = PublishedState.State(v),
-            Role = PublishedState.Role(v),
-            Postgres = v.Postgres,
-            IsFailsafeActive = v.Authority is NodeAuthority.Consent || (v.Promised() is not null && v.Cluster?.Leader is null),
-            WithholdsPosition = AbandonedBranch.MustNotBeWaitedFor(v) || Eligibility.MustWithholdPosition(v),
-            ClusterTimeline = v.State.Data.Record.ClusterTimeline,
-            RefusesReaders = PublishedState.RefusesReaders(v with { Dcs = _lastPicture ?? v.Dcs }), // the successor may write on while the store is silent
-            AreCommitsDelayed = SyncView.AreCommitsDelayed(v) == true,
-            Settings = v.Settings,
-            Cluster = v.Cluster,
-            LastCluster = _lastPicture?.Cluster,
-            LastClusterUntil = _lastPicture is { AsOf: var asOf } ? asOf + v.Settings.Ttl : default,
-            LastReplicationState = LastReplicationState(v),
-            DcsLastSeen = _dcsLastSeen,
-            PendingRestart = v.State.Server.PendingRestart,
-            ScheduledRestart = v.State.ScheduledRestart,
-            Decision = ruled.Decision,
-            MayNotLead = Describe(() => MayNotLead(v)),
-            Trouble = Describe(() => Trouble.Of(v)),
-            RuleId = ruled.RuleId,
-            ReasonText = Describe(() => ReasonText.Render(v.Self, ruled.Decision.Reason, v.Settings.Pause)) ?? "",
-            Job = v.Job?.Label,
-            RenewalDelays = stall.Delays,
-            RenewalAnswers = stall.Answers,
-            Guard = v.Guard,
-            Figures = meter.Figures with { InternalErrors = faults.Count },
-        });
+        board.Publish(
+            new NodeStatus
+            {
+                Name = v.Self,
+                Scope = identity.Scope,
+                PublishedAt = v.At,
+                ValidUntil = v.At + Validity(v.Settings),
+                LeaderUntil = LeaderUntil(v),
+                NextRun = nextRun,
+                State = PublishedState.State(v),
+                Role = PublishedState.Role(v),
+                Postgres = v.Postgres,
+                IsFailsafeActive =
+                    v.Authority is NodeAuthority.Consent || (v.Promised() is not null && v.Cluster?.Leader is null),
+                WithholdsPosition = AbandonedBranch.MustNotBeWaitedFor(v) || Eligibility.MustWithholdPosition(v),
+                ClusterTimeline = v.State.Data.Record.ClusterTimeline,
+                RefusesReaders = PublishedState.RefusesReaders(v with { Dcs = _lastPicture ?? v.Dcs }), // the successor may write on while the store is silent
+                AreCommitsDelayed = SyncView.AreCommitsDelayed(v) == true,
+                Settings = v.Settings,
+                Cluster = v.Cluster,
+                LastCluster = _lastPicture?.Cluster,
+                LastClusterUntil = _lastPicture is { AsOf: var asOf } ? asOf + v.Settings.Ttl : default,
+                LastReplicationState = LastReplicationState(v),
+                DcsLastSeen = _dcsLastSeen,
+                PendingRestart = v.State.Server.PendingRestart,
+                ScheduledRestart = v.State.ScheduledRestart,
+                Decision = ruled.Decision,
+                MayNotLead = Describe(() => MayNotLead(v)),
+                Trouble = Describe(() => Trouble.Of(v)),
+                RuleId = ruled.RuleId,
+                ReasonText = Describe(() => ReasonText.Render(v.Self, ruled.Decision.Reason, v.Settings.Pause)) ?? "",
+                Job = v.Job?.Label,
+                RenewalDelays = stall.Delays,
+                RenewalAnswers = stall.Answers,
+                Guard = v.Guard,
+                Figures = meter.Figures with { InternalErrors = faults.Count },
+            }
+        );
     }
 
     /// <summary>Health checks depend on the status, so it is published even if a description cannot be made.</summary>

@@ -18,7 +18,10 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
     {
         Tell(v);
         var timing = v.Settings.Timing;
-        if (timing == v.State.Leadership.StoreTiming || (timing.Ttl < v.State.Leadership.StoreTiming?.Ttl && MustWait(v)))
+        if (
+            timing == v.State.Leadership.StoreTiming
+            || (timing.Ttl < v.State.Leadership.StoreTiming?.Ttl && MustWait(v))
+        )
         {
             return v;
         }
@@ -52,7 +55,10 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
             return; // nothing to say yet
         }
 
-        NodeName? because = times.InForce ? null : !times.Hindrance.IsNobody ? times.Hindrance : v.LeaderName();
+        NodeName? because =
+            times.InForce ? null
+            : !times.Hindrance.IsNobody ? times.Hindrance
+            : v.LeaderName();
         if (_told == (asked, because))
         {
             return;
@@ -68,7 +74,12 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
                 LoopLog.ShortTimesHindered(logger, asked, member, v.Settings.Timing);
                 break;
             case { } leader when leader == v.Self:
-                LoopLog.ShortTimesAwaited(logger, asked, (ShortTimes.SoundForTtls * v.Settings.Ttl).TotalSeconds, v.Settings.Timing);
+                LoopLog.ShortTimesAwaited(
+                    logger,
+                    asked,
+                    (ShortTimes.SoundForTtls * v.Settings.Ttl).TotalSeconds,
+                    v.Settings.Timing
+                );
                 break;
             case { } leader:
                 LoopLog.ShortTimesNotLed(logger, asked, leader, v.Settings.Timing);
@@ -77,5 +88,6 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
     }
 
     /// <summary>Deadlines were given out under the longer lease: until they are met or past, the key stays on it.</summary>
-    private static bool MustWait(NodeView v) => v.State.Server.IsBeingFenced || v.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };
+    private static bool MustWait(NodeView v) =>
+        v.State.Server.IsBeingFenced || v.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };
 }

@@ -30,8 +30,11 @@ internal sealed partial class UnreadableRecordReporter(ILogger logger)
         _reported = cluster.Unreadable;
     }
 
-    [LoggerMessage(EventId = 3300, Level = LogLevel.Warning,
-        Message = "DCS record {Key} is unreadable: {Problem}. Correct or delete it unless its owner rewrites it")]
+    [LoggerMessage(
+        EventId = 3300,
+        Level = LogLevel.Warning,
+        Message = "DCS record {Key} is unreadable: {Problem}. Correct or delete it unless its owner rewrites it"
+    )]
     private static partial void LogUnreadable(ILogger logger, string key, string problem);
 
     [LoggerMessage(EventId = 3301, Level = LogLevel.Information, Message = "DCS record {Key} is no longer unreadable")]

@@ -8,10 +8,17 @@ public sealed class DelayHistogram
     /// <summary>Upper bounds of the classes, ascending, each inclusive; above the last is one more class without a bound.</summary>
     public static readonly ImmutableArray<TimeSpan> Bounds =
     [
-        TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(2.5), TimeSpan.FromMilliseconds(5),
-        TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(25), TimeSpan.FromMilliseconds(50),
-        TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(500),
-        TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5),
+        TimeSpan.FromMilliseconds(1),
+        TimeSpan.FromMilliseconds(2.5),
+        TimeSpan.FromMilliseconds(5),
+        TimeSpan.FromMilliseconds(10),
+        TimeSpan.FromMilliseconds(25),
+        TimeSpan.FromMilliseconds(50),
+        TimeSpan.FromMilliseconds(100),
+        TimeSpan.FromMilliseconds(250),
+        TimeSpan.FromMilliseconds(500),
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromSeconds(5),
     ];
 
     public static readonly DelayHistogram Empty = new([.. new long[Bounds.Length + 1]], TimeSpan.Zero, TimeSpan.Zero);

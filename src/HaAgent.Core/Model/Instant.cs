@@ -21,7 +21,8 @@ public readonly record struct Instant(long Ticks) : IComparable<Instant>
     public TimeSpan Since(Instant earlier) => new(Ticks - earlier.Ticks);
 
     /// <summary>How long to wait for it: whole milliseconds, upwards, as timers cut off fractions and would end too early. Zero when it has passed.</summary>
-    public TimeSpan WaitFrom(Instant now) => TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(Since(now).TotalMilliseconds)));
+    public TimeSpan WaitFrom(Instant now) =>
+        TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(Since(now).TotalMilliseconds)));
 
     public static Instant operator +(Instant at, TimeSpan span) =>
         at == Never ? Never : new(checked(at.Ticks + span.Ticks));
@@ -30,12 +31,17 @@ public readonly record struct Instant(long Ticks) : IComparable<Instant>
         at == Never ? Never : new(checked(at.Ticks - span.Ticks));
 
     public static TimeSpan operator -(Instant later, Instant earlier) => later.Since(earlier);
+
     public static bool operator <(Instant a, Instant b) => a.Ticks < b.Ticks;
+
     public static bool operator >(Instant a, Instant b) => a.Ticks > b.Ticks;
+
     public static bool operator <=(Instant a, Instant b) => a.Ticks <= b.Ticks;
+
     public static bool operator >=(Instant a, Instant b) => a.Ticks >= b.Ticks;
 
     public static Instant Min(Instant a, Instant b) => a <= b ? a : b;
+
     public static Instant Max(Instant a, Instant b) => a >= b ? a : b;
 
     public int CompareTo(Instant other) => Ticks.CompareTo(other.Ticks);
@@ -43,5 +49,6 @@ public readonly record struct Instant(long Ticks) : IComparable<Instant>
     public override string ToString() => this == Never ? "never" : FormattableString.Invariant($"{Ticks / 1e7:F3}s");
 
     public Instant Add(TimeSpan span) => this + span;
+
     public Instant Subtract(TimeSpan span) => this - span;
 }

@@ -31,9 +31,13 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
     public static Lsn Min(Lsn a, Lsn b) => a.Value <= b.Value ? a : b;
 
     public int CompareTo(Lsn other) => Value.CompareTo(other.Value);
+
     public static bool operator <(Lsn a, Lsn b) => a.Value < b.Value;
+
     public static bool operator >(Lsn a, Lsn b) => a.Value > b.Value;
+
     public static bool operator <=(Lsn a, Lsn b) => a.Value <= b.Value;
+
     public static bool operator >=(Lsn a, Lsn b) => a.Value >= b.Value;
 
     public override string ToString() =>
@@ -44,9 +48,21 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
     {
         lsn = default;
         var slash = text?.IndexOf('/', StringComparison.Ordinal) ?? -1;
-        if (slash < 1
-            || !uint.TryParse(text.AsSpan(0, slash), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var high)
-            || !uint.TryParse(text.AsSpan(slash + 1), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var low))
+        if (
+            slash < 1
+            || !uint.TryParse(
+                text.AsSpan(0, slash),
+                NumberStyles.AllowHexSpecifier,
+                CultureInfo.InvariantCulture,
+                out var high
+            )
+            || !uint.TryParse(
+                text.AsSpan(slash + 1),
+                NumberStyles.AllowHexSpecifier,
+                CultureInfo.InvariantCulture,
+                out var low
+            )
+        )
         {
             return false;
         }

@@ -27,9 +27,13 @@ public readonly record struct Timeline(uint Value) : IComparable<Timeline>
     }
 
     public int CompareTo(Timeline other) => Value.CompareTo(other.Value);
+
     public static bool operator <(Timeline a, Timeline b) => a.Value < b.Value;
+
     public static bool operator >(Timeline a, Timeline b) => a.Value > b.Value;
+
     public static bool operator <=(Timeline a, Timeline b) => a.Value <= b.Value;
+
     public static bool operator >=(Timeline a, Timeline b) => a.Value >= b.Value;
 
     public override string ToString() => FormattableString.Invariant($"{Value}");

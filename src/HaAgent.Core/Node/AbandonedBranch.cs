@@ -12,10 +12,14 @@ internal static class AbandonedBranch
     /// <param name="name">Whose position it is: this node's, or one's that has told it in an answer.</param>
     /// <param name="told">The timeline that it told with it.</param>
     public static bool Holds(NodeView v, NodeName name, Timeline told, Lsn position) =>
-        v.Settings.Standby is null && (v.Cluster?.WasLeftBy(Newest(v, name, told), position) == true || (name == v.Self && WasLeftBehind(v)));
+        v.Settings.Standby is null
+        && (v.Cluster?.WasLeftBy(Newest(v, name, told), position) == true || (name == v.Self && WasLeftBehind(v)));
 
     /// <summary>This node keeps its position to itself while nobody leads: it will not take the key, and nobody is to wait for it.</summary>
-    public static bool MustNotBeWaitedFor(NodeView v) => v.Unlocked() && v.IsReplica() && (v.HasLeftHistory() || (v.Settings.Standby is null && (WasLeftBehind(v) || v.GuardIsGone())));
+    public static bool MustNotBeWaitedFor(NodeView v) =>
+        v.Unlocked()
+        && v.IsReplica()
+        && (v.HasLeftHistory() || (v.Settings.Standby is null && (WasLeftBehind(v) || v.GuardIsGone())));
 
     /// <summary>
     /// The line of the last promotion may be missing in the store: its leader was stopped before it wrote it down. Who was primary itself,
@@ -29,17 +33,26 @@ internal static class AbandonedBranch
     private static bool WasLeftBehind(NodeView v)
     {
         var (mine, position) = (Newest(v, v.Self, v.Timeline()), v.Position());
-        if (!(v.State.Lineage.WroteOn.IsKnown || v.State.Lineage.State == RewindState.CheckDue || WasLedUntold(v)) || !mine.IsKnown || !position.IsKnown || v.State.Store.Loss is not { } loss || v.At >= loss.At + v.Settings.Ttl
-            || v.Cluster?.TellsTheEndOf(mine) != false)
+        if (
+            !(v.State.Lineage.WroteOn.IsKnown || v.State.Lineage.State == RewindState.CheckDue || WasLedUntold(v))
+            || !mine.IsKnown
+            || !position.IsKnown
+            || v.State.Store.Loss is not { } loss
+            || v.At >= loss.At + v.Settings.Ttl
+            || v.Cluster?.TellsTheEndOf(mine) != false
+        )
         {
             return false;
         }
 
         return v.State.Peers.Answers.Values.Any(reading =>
-            reading.Answer is PeerAnswer.Answered { InRecovery: true, Position.IsKnown: true, Tags.NoFailover: false } peer
-            && peer.Timeline > mine && peer.Position < position
+            reading.Answer
+                is PeerAnswer.Answered { InRecovery: true, Position.IsKnown: true, Tags.NoFailover: false } peer
+            && peer.Timeline > mine
+            && peer.Position < position
             && !(loss.Leader == reading.Name && loss.ByExpiry == false)
-            && !(loss.Leader == v.Self && v.State.Store.LastLed?.Find(reading.Name)?.Timeline >= peer.Timeline));
+            && !(loss.Leader == v.Self && v.State.Store.LastLed?.Find(reading.Name)?.Timeline >= peer.Timeline)
+        );
     }
 
     /// <summary>
@@ -51,14 +64,19 @@ internal static class AbandonedBranch
     /// </remarks>
     private static bool WasLedUntold(NodeView v) =>
         v.State.Store.LastLed is { LeaderMember: { Role: "replica" or "promoted" } led }
-        && v.State.Store.Loss is { ByExpiry: true } loss && led.Name == loss.Leader && led.Name != v.Self;
+        && v.State.Store.Loss is { ByExpiry: true } loss
+        && led.Name == loss.Leader
+        && led.Name != v.Self;
 
     /// <summary>
     /// A server that streams from nobody may speak of a timeline that it left minutes ago; its record was written while it knew better.
     /// </summary>
     private static Timeline Newest(NodeView v, NodeName name, Timeline told)
     {
-        var (now, before) = (v.Cluster?.Find(name)?.Timeline ?? default, v.State.Store.LastLed?.Find(name)?.Timeline ?? default);
+        var (now, before) = (
+            v.Cluster?.Find(name)?.Timeline ?? default,
+            v.State.Store.LastLed?.Find(name)?.Timeline ?? default
+        );
         var published = now > before ? now : before;
         return told.IsKnown && published > told ? published : told;
     }

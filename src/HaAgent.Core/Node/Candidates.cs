@@ -25,7 +25,8 @@ internal static class Candidates
     }
 
     /// <summary>Those for whose answer it is worth to wait: they could lead in place of this node.</summary>
-    public static ImmutableArray<PeerAddress> ToHearFrom(NodeView v) => Rivals(v).RemoveAll(peer => SyncElection.MayLackCommits(v, peer.Name));
+    public static ImmutableArray<PeerAddress> ToHearFrom(NodeView v) =>
+        Rivals(v).RemoveAll(peer => SyncElection.MayLackCommits(v, peer.Name));
 
     /// <summary>Members that could take over from us: the requested one, or all that are not excluded.</summary>
     public static ImmutableArray<PeerAddress> For(NodeView v, NodeName requested)
@@ -38,9 +39,12 @@ internal static class Candidates
         return
         [
             .. from member in cluster.Members
-               where member.Name != v.Self && member.ApiUrl is not null && !member.Tags.NoFailover
-                   && (requested.IsNobody || member.Name == requested)
-               select new PeerAddress(member.Name, member.ApiUrl!), // filtered one line above
+            where
+                member.Name != v.Self
+                && member.ApiUrl is not null
+                && !member.Tags.NoFailover
+                && (requested.IsNobody || member.Name == requested)
+            select new PeerAddress(member.Name, member.ApiUrl!), // filtered one line above
         ];
     }
 
@@ -71,7 +75,8 @@ internal static class Candidates
 
     public static bool IsFresh(NodeView v, NodeName name, Instant since) =>
         v.State.Peers.Answers.TryGetValue(name, out var reading)
-            && reading.AskedAt >= since && v.At < reading.AskedAt + Timeout + Fresh;
+        && reading.AskedAt >= since
+        && v.At < reading.AskedAt + Timeout + Fresh;
 
     /// <summary>All who must be heard before a race have answered, and so has the own server.</summary>
     public static bool AreIn(NodeView v, Instant since)
@@ -79,7 +84,8 @@ internal static class Candidates
         var former = v.State.Store.Loss?.Leader ?? NodeName.Nobody;
         var waitNoMore = v.State.Peers.AskingSince is { } asking && v.At >= asking + FormerLeaderTimeout;
         var members = ToHearFrom(v);
-        return v.Postgres.Sql is SqlReading.Answered own && own.AskedAt >= since
+        return v.Postgres.Sql is SqlReading.Answered own
+            && own.AskedAt >= since
             && AreFresh(v, waitNoMore ? members.RemoveAll(peer => peer.Name == former) : members, since);
     }
 
@@ -96,14 +102,19 @@ internal static class Candidates
 
     /// <summary>Those of <paramref name="asked"/> that could take over now.</summary>
     public static ImmutableArray<NodeName> Able(NodeView v, ImmutableArray<PeerAddress> asked, Lsn target) =>
-    [
-        .. asked.Select(peer => peer.Name).Where(name => CandidateRanking.CanTakeOver(
-            Of(v, name),
-            target,
-            v.Cluster?.Status.Optime ?? Lsn.Unknown,
-            v.Settings.MaximumLagOnFailover,
-            v.Settings.CheckTimeline ? v.Cluster?.ClusterTimeline ?? Timeline.Unknown : Timeline.Unknown)),
-    ];
+        [
+            .. asked
+                .Select(peer => peer.Name)
+                .Where(name =>
+                    CandidateRanking.CanTakeOver(
+                        Of(v, name),
+                        target,
+                        v.Cluster?.Status.Optime ?? Lsn.Unknown,
+                        v.Settings.MaximumLagOnFailover,
+                        v.Settings.CheckTimeline ? v.Cluster?.ClusterTimeline ?? Timeline.Unknown : Timeline.Unknown
+                    )
+                ),
+        ];
 
     /// <summary>
     /// Not the word of a replica that could never take over: because it lacks commits, or because it has no key of its own, so that it answers but
@@ -112,7 +123,11 @@ internal static class Candidates
     /// </summary>
     public static bool Counts(NodeView v, PeerReading reading) =>
         reading.Answer is PeerAnswer.Answered { InRecovery: false }
-        || (!SyncElection.MayLackCommits(v, reading.Name) && !SyncElection.IsLostLeader(v, reading) && (v.Cluster?.Find(reading.Name) is not null || !v.IsLongUnled()));
+        || (
+            !SyncElection.MayLackCommits(v, reading.Name)
+            && !SyncElection.IsLostLeader(v, reading)
+            && (v.Cluster?.Find(reading.Name) is not null || !v.IsLongUnled())
+        );
 
     public static bool IsRival(NodeView v, NodeName name) => Rivals(v).Any(peer => peer.Name == name);
 
@@ -121,7 +136,11 @@ internal static class Candidates
     {
         foreach (var member in cluster?.Members ?? [])
         {
-            if (member.Name != v.Self && member.ApiUrl is { } url && (!member.Tags.NoFailover || member.Name == v.State.Store.Loss?.Leader))
+            if (
+                member.Name != v.Self
+                && member.ApiUrl is { } url
+                && (!member.Tags.NoFailover || member.Name == v.State.Store.Loss?.Leader)
+            )
             {
                 known[member.Name.Value] = new(member.Name, url);
             }

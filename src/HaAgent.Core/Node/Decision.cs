@@ -36,10 +36,12 @@ public abstract record Decision
     /// <param name="HoldBack">For how long not to take it again.</param>
     public sealed record ReleaseLease(Lsn FinalPosition, TimeSpan HoldBack, Reason Why) : Decision(Why);
 
-    public sealed record AskPeers(ImmutableArray<Election.PeerAddress> Peers, TimeSpan Timeout, Reason Why) : Decision(Why);
+    public sealed record AskPeers(ImmutableArray<Election.PeerAddress> Peers, TimeSpan Timeout, Reason Why)
+        : Decision(Why);
 
     /// <summary>Ask every member whether this primary may go on while the store is silent.</summary>
-    public sealed record AskConsent(ImmutableArray<Election.PeerAddress> Members, TimeSpan Timeout, Reason Why) : Decision(Why);
+    public sealed record AskConsent(ImmutableArray<Election.PeerAddress> Members, TimeSpan Timeout, Reason Why)
+        : Decision(Why);
 
     /// <summary>Stop accepting writes by <paramref name="Deadline"/>, whatever it costs (S1, S2).</summary>
     public sealed record Fence(Instant Deadline, Reason Why) : Decision(Why);

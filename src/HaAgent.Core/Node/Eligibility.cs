@@ -19,7 +19,8 @@ internal static class Eligibility
     public static bool IsForced(NodeView v) => v.RequestNamesMe() && v.Request() is { IsSwitchover: false };
 
     /// <summary>This node, or a member that says so in its record, has noticed a rollback of the DCS.</summary>
-    public static bool IsDcsInDoubt(NodeView v) => v.State.Store.Rollback is not null
+    public static bool IsDcsInDoubt(NodeView v) =>
+        v.State.Store.Rollback is not null
         || (v.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != v.Self) ?? false);
 
     /// <summary>Checks that the data has not gone back, and that the DCS has not forgotten a later leader.</summary>
@@ -52,18 +53,20 @@ internal static class Eligibility
     /// <summary>Checks that the local WAL reaches the highest position that this node is known to have had.</summary>
     public static Reason? CheckPosition(NodeView v) =>
         v.State.Data is { BehindAt: { } end, Record.Reached: var reached }
-        ? new(ReasonId.DataBehind, new()
-        {
-            Mine = end.Lsn,
-            MyTimeline = end.Timeline,
-            Theirs = reached.Lsn,
-            TheirTimeline = reached.Timeline,
-        })
-        : null;
+            ? new(
+                ReasonId.DataBehind,
+                new()
+                {
+                    Mine = end.Lsn,
+                    MyTimeline = end.Timeline,
+                    Theirs = reached.Lsn,
+                    TheirTimeline = reached.Timeline,
+                }
+            )
+            : null;
 
-    public static Reason? CheckTimeline(Timeline own, Timeline newest) => newest > own
-        ? new(ReasonId.NewerTimelineKnown, new() { MyTimeline = own, TheirTimeline = newest })
-        : null;
+    public static Reason? CheckTimeline(Timeline own, Timeline newest) =>
+        newest > own ? new(ReasonId.NewerTimelineKnown, new() { MyTimeline = own, TheirTimeline = newest }) : null;
 
     /// <summary>The timeline of the last leader, by this node's record and by the members that have answered.</summary>
     public static Timeline NewestTimeline(NodeView v)
@@ -81,7 +84,8 @@ internal static class Eligibility
         var byRecord = (v.Cluster?.Members ?? [])
             .Where(member => MayAcceptWrites(v, member) && !answers.ContainsKey(member.Name))
             .Select(member => member.Name);
-        var primary = byAnswer.Concat(byRecord)
+        var primary = byAnswer
+            .Concat(byRecord)
             .Where(name => name != v.Self)
             .OrderBy(name => name.Value, StringComparer.Ordinal);
         return primary.FirstOrDefault() is { IsNobody: false } other
@@ -137,9 +141,11 @@ internal static class Eligibility
         }
 
         var answer = Candidates.Of(v, loss.Leader)?.Answer;
-        var isDown = v.Cluster?.Find(loss.Leader) is { IsRunning: false, IsUnreadable: false }
+        var isDown =
+            v.Cluster?.Find(loss.Leader) is { IsRunning: false, IsUnreadable: false }
             || answer is PeerAnswer.Unreachable { Why: PeerSilence.NoPosition };
-        return loss.Leader == v.Self || answer is PeerAnswer.Answered { InRecovery: true }
+        return loss.Leader == v.Self
+            || answer is PeerAnswer.Answered { InRecovery: true }
             || (loss.ByExpiry == false && isDown);
     }
 
@@ -164,17 +170,29 @@ internal static class Eligibility
         }
 
         var ahead = v.Cluster?.Members.FirstOrDefault(member =>
-            member is { IsRunning: true, Position.IsRecordEnd: true } && member.Name != v.Self
-            && member.Timeline == sql.Timeline && member.Position > sql.Position);
+            member is { IsRunning: true, Position.IsRecordEnd: true }
+            && member.Name != v.Self
+            && member.Timeline == sql.Timeline
+            && member.Position > sql.Position
+        );
         return ahead is { Name: var name, Position: var theirs }
-            ? new(ReasonId.AnotherHasMoreWal, new() { Node = name, Mine = sql.Position, Theirs = theirs })
+            ? new(
+                ReasonId.AnotherHasMoreWal,
+                new()
+                {
+                    Node = name,
+                    Mine = sql.Position,
+                    Theirs = theirs,
+                }
+            )
             : null;
     }
 
     private static bool IsReceivingWal(NodeView v)
     {
         var quietTime = TimeSpan.FromTicks(Math.Min(LongestQuietTime.Ticks, v.Settings.Ttl.Ticks / 4));
-        return v.Sql() is { ReplicationState: "streaming" } sql && v.State.Standstill is { } standstill
+        return v.Sql() is { ReplicationState: "streaming" } sql
+            && v.State.Standstill is { } standstill
             && sql.AskedAt < standstill.Since + quietTime;
     }
 
@@ -184,8 +202,10 @@ internal static class Eligibility
     /// </summary>
     private static bool IsConnectedToPrimaryWithoutAgent(NodeView v)
     {
-        if (v.State.Store is not { Loss.Leader: var leader, LastLed.LeaderMember.IsPrimaryByRole: true }
-            || Candidates.Of(v, leader)?.Answer is not PeerAnswer.Unreachable { Why: PeerSilence.Refused })
+        if (
+            v.State.Store is not { Loss.Leader: var leader, LastLed.LeaderMember.IsPrimaryByRole: true }
+            || Candidates.Of(v, leader)?.Answer is not PeerAnswer.Unreachable { Why: PeerSilence.Refused }
+        )
         {
             return false;
         }

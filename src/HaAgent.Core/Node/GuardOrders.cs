@@ -11,7 +11,9 @@ internal static class GuardOrders
     {
         if (view.Guard.Fired)
         {
-            return view.Guard.NothingRuns && view.NothingComesUp() && view.Cluster is not null && !view.HasKey() ? new GuardOrder.Reset() : new GuardOrder.Leave();
+            return view.Guard.NothingRuns && view.NothingComesUp() && view.Cluster is not null && !view.HasKey()
+                ? new GuardOrder.Reset()
+                : new GuardOrder.Leave();
         }
 
         if (view.State.Server.IsBeingFenced)
@@ -25,14 +27,15 @@ internal static class GuardOrders
     }
 
     /// <summary>Before a promotion or a start as primary.</summary>
-    public static GuardOrder ToBecomeWritable(NodeView view) => view.Authority switch
-    {
-        NodeAuthority.Bootstrap => new GuardOrder.Disarm(),
+    public static GuardOrder ToBecomeWritable(NodeView view) =>
+        view.Authority switch
+        {
+            NodeAuthority.Bootstrap => new GuardOrder.Disarm(),
 
-        // A pause that only the cache on disk knows of may have ended long ago: what was armed stays armed.
-        NodeAuthority.Pause => view.Cluster is not null ? new GuardOrder.Disarm() : new GuardOrder.Leave(),
-        NodeAuthority.None => new GuardOrder.Leave(), // what was promised last still counts
-        NodeAuthority.Consent consent => new GuardOrder.Arm(consent.GuardAt, consent.Until, LeaseId: 0),
-        var authority => new GuardOrder.Arm(authority.GuardAt, authority.Until, view.State.Leadership.LeaseId),
-    };
+            // A pause that only the cache on disk knows of may have ended long ago: what was armed stays armed.
+            NodeAuthority.Pause => view.Cluster is not null ? new GuardOrder.Disarm() : new GuardOrder.Leave(),
+            NodeAuthority.None => new GuardOrder.Leave(), // what was promised last still counts
+            NodeAuthority.Consent consent => new GuardOrder.Arm(consent.GuardAt, consent.Until, LeaseId: 0),
+            var authority => new GuardOrder.Arm(authority.GuardAt, authority.Until, view.State.Leadership.LeaseId),
+        };
 }

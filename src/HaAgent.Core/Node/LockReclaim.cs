@@ -31,14 +31,18 @@ internal static class LockReclaim
     /// <summary>The holder of the key has been promoted since this server was.</summary>
     private static bool HasSuccessor(NodeView v)
     {
-        if (!v.LeaderIsAnother() || v.Settings.Standby is not null
-            || v.Cluster is not { LeaderMember: { } holder } cluster)
+        if (
+            !v.LeaderIsAnother()
+            || v.Settings.Standby is not null
+            || v.Cluster is not { LeaderMember: { } holder } cluster
+        )
         {
             return false;
         }
 
         var own = Timeline.Max(v.Timeline(), v.State.Lineage.WroteOn);
-        return cluster.HighestTimeline > own || holder.Role == "promoted"
+        return cluster.HighestTimeline > own
+            || holder.Role == "promoted"
             || (holder is { IsRunning: true, IsPrimaryByRole: true } && holder.Timeline >= own);
     }
 }

@@ -12,7 +12,8 @@ public sealed record LoopFigures
     public DelayHistogram Cycles { get; init; } = DelayHistogram.Empty;
 
     /// <summary>How often it decided for which reason: one for each turn.</summary>
-    public ImmutableSortedDictionary<ReasonId, long> Decisions { get; init; } = ImmutableSortedDictionary<ReasonId, long>.Empty;
+    public ImmutableSortedDictionary<ReasonId, long> Decisions { get; init; } =
+        ImmutableSortedDictionary<ReasonId, long>.Empty;
 
     /// <summary>Unexpected exceptions that were logged and did not end the agent.</summary>
     public long InternalErrors { get; init; }

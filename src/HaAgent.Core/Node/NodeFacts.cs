@@ -25,23 +25,30 @@ internal static class NodeFacts
     /// Nobody has led for a <c>ttl</c> in which the store answered, and knew this node: who can reach it has written itself down by now.
     /// </summary>
     public static bool IsLongUnled(this NodeView v) =>
-        v.Unlocked() && v.State.Store.KnownSince is { } since && v.At >= Instant.Max(since, v.State.Store.Loss?.At ?? since) + v.Settings.Ttl;
+        v.Unlocked()
+        && v.State.Store.KnownSince is { } since
+        && v.At >= Instant.Max(since, v.State.Store.Loss?.At ?? since) + v.Settings.Ttl;
 
     public static NodeName LeaderName(this NodeView v) => v.Cluster?.LeaderName ?? NodeName.Nobody;
 
-    public static bool HasLease(this NodeView v) => v.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(v.At) && !v.Guard.Fired;
+    public static bool HasLease(this NodeView v) =>
+        v.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(v.At) && !v.Guard.Fired;
 
     /// <summary>By its lease or, while the store is silent, by the word of all members.</summary>
-    public static bool MayStillLead(this NodeView v) => v.State.Leadership is { IsUnbroken: true } held && !held.Authority.HasRunOut(v.At) && !v.Guard.Fired;
+    public static bool MayStillLead(this NodeView v) =>
+        v.State.Leadership is { IsUnbroken: true } held && !held.Authority.HasRunOut(v.At) && !v.Guard.Fired;
 
     /// <summary>An outage of the store ends the members' own keys, too. By now they had the time to write them again.</summary>
-    public static bool ListsAllMembers(this NodeView v) => v.State.Store.KnownSince is { } since && v.At >= since + v.Settings.Ttl;
+    public static bool ListsAllMembers(this NodeView v) =>
+        v.State.Store.KnownSince is { } since && v.At >= since + v.Settings.Ttl;
 
     public static bool Running(this NodeView v) => v.Postgres.IsRunning;
 
-    public static SqlReading.Answered? Sql(this NodeView v) => v.Running() ? v.Postgres.Sql as SqlReading.Answered : null;
+    public static SqlReading.Answered? Sql(this NodeView v) =>
+        v.Running() ? v.Postgres.Sql as SqlReading.Answered : null;
 
-    public static DataDirectory.Initialized? Directory(this NodeView v) => v.Postgres.Directory as DataDirectory.Initialized;
+    public static DataDirectory.Initialized? Directory(this NodeView v) =>
+        v.Postgres.Directory as DataDirectory.Initialized;
 
     /// <summary>Running, and known not to be in recovery; or not to be asked just now, and known to have been primary.</summary>
     public static bool IsPrimary(this NodeView v) =>
@@ -63,19 +70,27 @@ internal static class NodeFacts
         return v.Sql() is { InRecovery: false }
             || v.State.Server.Role == LocalRole.Primary
             || v.State.Server.MayBePromoting
-            || (v.State.Server.Role == LocalRole.Unknown && v.Sql() is null && !v.IsBeingStartedAsReplica()
-                && v.Directory() is not { HasStandbySignal: true });
+            || (
+                v.State.Server.Role == LocalRole.Unknown
+                && v.Sql() is null
+                && !v.IsBeingStartedAsReplica()
+                && v.Directory() is not { HasStandbySignal: true }
+            );
     }
 
     /// <summary>The very server that was stopped for a hand-over, whose control file says "shut down", is not gone yet.</summary>
     public static bool IsShuttingDown(this NodeView v) =>
-        v.State.Operation?.DownSince is { } downAt && v.Postgres.Process is ServerProcess.Running { Since: var since } && since < downAt;
+        v.State.Operation?.DownSince is { } downAt
+        && v.Postgres.Process is ServerProcess.Running { Since: var since }
+        && since < downAt;
 
     /// <summary>This agent wrote the signal file and is starting the server with it; the reading of the directory may be older.</summary>
-    private static bool IsBeingStartedAsReplica(this NodeView v) => v.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup };
+    private static bool IsBeingStartedAsReplica(this NodeView v) =>
+        v.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup };
 
     /// <summary>No server runs here, and nothing is under way that could bring one up.</summary>
-    public static bool NothingComesUp(this NodeView v) => !v.Running() && v.Job is null && !v.State.Server.IsBeingFenced;
+    public static bool NothingComesUp(this NodeView v) =>
+        !v.Running() && v.Job is null && !v.State.Server.IsBeingFenced;
 
     /// <summary>
     /// What may be started as primary again: the data directory that the server ran from. The reading of what lies there may be older
@@ -86,15 +101,22 @@ internal static class NodeFacts
 
     /// <summary>The server here belongs to another cluster than the one in the store: it has nothing to say there.</summary>
     public static bool IsForeignCluster(this NodeView v) =>
-        v.IsNamedOtherwise() && v.Directory() is { Unfinished: false } && v.State.Operation is not { CreatesCluster: true };
+        v.IsNamedOtherwise()
+        && v.Directory() is { Unfinished: false }
+        && v.State.Operation is not { CreatesCluster: true };
 
     /// <summary>The store names a cluster, and not the one of the server here.</summary>
     public static bool IsNamedOtherwise(this NodeView v) =>
-        v.Cluster is { HasValidInitialize: true } cluster && v.Directory() is { } directory && cluster.Initialize != directory.SystemIdentifier;
+        v.Cluster is { HasValidInitialize: true } cluster
+        && v.Directory() is { } directory
+        && cluster.Initialize != directory.SystemIdentifier;
 
     /// <summary>What lies here is a server of this cluster, whole, and of a history that may be continued as it is.</summary>
     public static bool MayBeStarted(this NodeView v) =>
-        v.Directory() is { Damaged: false, Unfinished: false } && !v.State.Server.IsDirectoryReplaced && !v.HasLeftHistory() && !v.IsForeignCluster();
+        v.Directory() is { Damaged: false, Unfinished: false }
+        && !v.State.Server.IsDirectoryReplaced
+        && !v.HasLeftHistory()
+        && !v.IsForeignCluster();
 
     /// <summary>A time of the wall clock as an instant of this view.</summary>
     public static Instant InstantOf(this NodeView v, DateTimeOffset at) => v.At + (at - v.Utc);
@@ -103,7 +125,8 @@ internal static class NodeFacts
     public static TimeSpan ScheduleSlack(this NodeView v) => v.Settings.LoopWait * 1.5;
 
     /// <summary>For so long that starting one is known to fail.</summary>
-    public static bool GuardIsGone(this NodeView v) => v.Guard.MissingSince is { } since && v.At >= since + GuardPatience;
+    public static bool GuardIsGone(this NodeView v) =>
+        v.Guard.MissingSince is { } since && v.At >= since + GuardPatience;
 
     /// <summary>Nobody would end the server if this agent were stopped now; null: somebody would, as far as the operator asks for it.</summary>
     public static Reason? WhyUnguarded(this NodeView v) =>
@@ -134,9 +157,14 @@ internal static class NodeFacts
         v.LeaderIsAnother() && v.Cluster?.LeaderMember is { ConnUrl: { } url } member ? new(member.Name, url) : null;
 
     /// <summary>The primary outside that the whole cluster follows; null: it has one of its own, and all below is about that one.</summary>
-    public static Server.Upstream? Remote(this NodeView v) => v.Settings.Standby is { } standby
-        ? new(new(standby.Address.Length > 0 ? standby.Address : "the archive"), standby.Address.Length > 0 ? $"postgres://{standby.Address}" : "", standby)
-        : null;
+    public static Server.Upstream? Remote(this NodeView v) =>
+        v.Settings.Standby is { } standby
+            ? new(
+                new(standby.Address.Length > 0 ? standby.Address : "the archive"),
+                standby.Address.Length > 0 ? $"postgres://{standby.Address}" : "",
+                standby
+            )
+            : null;
 
     /// <summary>This node leads a standby cluster: it follows the remote primary, and the others follow it.</summary>
     public static bool LeadsStandbyCluster(this NodeView v) =>
@@ -157,7 +185,11 @@ internal static class NodeFacts
             return remote;
         }
 
-        if (!tags.ReplicateFrom.IsNobody && tags.ReplicateFrom != v.Self && cluster.Find(tags.ReplicateFrom) is { ConnUrl: { } url } source)
+        if (
+            !tags.ReplicateFrom.IsNobody
+            && tags.ReplicateFrom != v.Self
+            && cluster.Find(tags.ReplicateFrom) is { ConnUrl: { } url } source
+        )
         {
             return new(source.Name, url);
         }
@@ -174,32 +206,46 @@ internal static class NodeFacts
     /// is the remote one, which tells nobody: each step that changes or removes data asks it itself. Null: there is none.
     /// </summary>
     public static Server.Upstream? RunningPrimary(this NodeView v) =>
-        v.Remote() is { } remote ? remote.HasAddress && v.Cluster is not null ? remote : null
-        : v.LeaderIsRunningPrimary() ? v.LeaderUpstream()
-        : null;
+        v.Remote() is { } remote
+            ? remote.HasAddress && v.Cluster is not null
+                ? remote
+                : null
+            : v.LeaderIsRunningPrimary()
+                ? v.LeaderUpstream()
+                : null;
 
     /// <summary>The local history has left the cluster's, or a rewind has failed: leading with it would lose what the others have.</summary>
-    public static bool HasLeftHistory(this NodeView v) => v.State.Lineage.State is RewindState.Needed or RewindState.Failed;
+    public static bool HasLeftHistory(this NodeView v) =>
+        v.State.Lineage.State is RewindState.Needed or RewindState.Failed;
 
     /// <summary>
     /// The newest timeline of which the data directory has a checkpoint or, while no server runs, WAL.
     /// </summary>
-    public static Timeline DirectoryTimeline(this NodeView v) => v.Directory() is { } directory
-        ? Model.Timeline.Max(directory.Checkpoint.Timeline, directory.WalEnd?.Timeline ?? default)
-        : Model.Timeline.Unknown;
+    public static Timeline DirectoryTimeline(this NodeView v) =>
+        v.Directory() is { } directory
+            ? Model.Timeline.Max(directory.Checkpoint.Timeline, directory.WalEnd?.Timeline ?? default)
+            : Model.Timeline.Unknown;
 
     /// <summary>The local history may hold commits that no leader has decided to replace.</summary>
-    public static bool HasNewerHistory(this NodeView v) => v.State.Data.Record.HasNewerHistory
-        || (v.Remote() is null && v.LeaderIsRunningPrimary()
-            && v.Cluster?.LeaderMember?.Timeline is { IsKnown: true } leaders && v.DirectoryTimeline() > leaders);
+    public static bool HasNewerHistory(this NodeView v) =>
+        v.State.Data.Record.HasNewerHistory
+        || (
+            v.Remote() is null
+            && v.LeaderIsRunningPrimary()
+            && v.Cluster?.LeaderMember?.Timeline is { IsKnown: true } leaders
+            && v.DirectoryTimeline() > leaders
+        );
 
-    public static bool HasTwinTimeline(this NodeView v) => v.State is { Lineage.State: RewindState.Failed, Lineage.HasTwin: true };
+    public static bool HasTwinTimeline(this NodeView v) =>
+        v.State is { Lineage.State: RewindState.Failed, Lineage.HasTwin: true };
 
     public static bool IsStartingUp(this NodeView v) => v.Running() && v.Postgres.Sql is SqlReading.Rejecting;
 
     /// <summary>It is coming up as a standby, and cannot come up as anything else.</summary>
     public static bool IsStartingStandby(this NodeView v) =>
-        v.IsStartingUp() && v.State is { Server.Role: not LocalRole.Primary, Server.MayBePromoting: false } && v.Directory() is { HasStandbySignal: true };
+        v.IsStartingUp()
+        && v.State is { Server.Role: not LocalRole.Primary, Server.MayBePromoting: false }
+        && v.Directory() is { HasStandbySignal: true };
 
     public static bool BackingOff(this NodeView v, Instant? failedAt) =>
         failedAt is { } at && v.At < at + v.Settings.LoopWait;

@@ -79,9 +79,10 @@ public sealed partial record NodeState
         }
 
         // Restored keys look like live ones until they are written again or their lease has had time to expire.
-        var isLive = (key.Version, leader.KeyVersion) != rollback.Leader
-            || v.At >= rollback.NoticedAt + (2 * v.Settings.Ttl);
-        return isLive && leader.LeaseId == key.LeaseId
+        var isLive =
+            (key.Version, leader.KeyVersion) != rollback.Leader || v.At >= rollback.NoticedAt + (2 * v.Settings.Ttl);
+        return isLive
+            && leader.LeaseId == key.LeaseId
             && leader is { IsRunning: true, Role: "primary" or "standby_leader", ReportsDcsRollback: false };
     }
 
@@ -94,7 +95,10 @@ public sealed partial record NodeState
 
         var isInOffice = v.Sql() is { } sql && (!sql.InRecovery || v.Settings.Standby is not null);
         return v.HasKey() && v.HasLease() && isInOffice
-            ? this with { Leadership = Leadership.ObtainedBy(LockOrigin.Incumbent) }
+            ? this with
+            {
+                Leadership = Leadership.ObtainedBy(LockOrigin.Incumbent),
+            }
             : this;
     }
 
@@ -188,12 +192,14 @@ public sealed partial record NodeState
 
         var leads = v.HasLease() && v.Sql() is { InRecovery: false } && data.BehindAt is null;
         var follows = HasCaughtUp(v, cluster);
-        data = data.With(record with
-        {
-            ClusterTimeline = leads || follows ? v.Timeline() : LastLeadersTimeline(v, record, cluster),
-            IsUnverified = record.IsUnverified && !leads && MustStayUnverified(v, data, record.Sync),
-            HasNewerHistory = record.HasNewerHistory && !leads,
-        });
+        data = data.With(
+            record with
+            {
+                ClusterTimeline = leads || follows ? v.Timeline() : LastLeadersTimeline(v, record, cluster),
+                IsUnverified = record.IsUnverified && !leads && MustStayUnverified(v, data, record.Sync),
+                HasNewerHistory = record.HasNewerHistory && !leads,
+            }
+        );
         return follows && record.Reached.Timeline > v.Timeline() ? data.WithoutPosition() : data;
     }
 
@@ -228,7 +234,8 @@ public sealed partial record NodeState
             return false;
         }
 
-        return v.Sql() is { Timeline.IsKnown: true } sql && sql.Timeline == cluster.LeaderMember?.Timeline
+        return v.Sql() is { Timeline.IsKnown: true } sql
+            && sql.Timeline == cluster.LeaderMember?.Timeline
             && sql.Replayed >= cluster.Status.Optime;
     }
 

@@ -18,8 +18,26 @@ public sealed partial record NodeState
         state = state.AfterLockOrigin(v with { State = state });
         state = state.AfterData(v with { State = state });
         state = state.AfterPicture(v with { State = state }).AfterClaim(v.Cluster);
-        state = state with { Store = state.Store.Seen(isKnown: v.Cluster?.Find(v.Self) is not null, Store.ShortTimes.After(v.Cluster, v.Settings, v.Self, v.At), v.At) };
-        state = state with { LeavingSince = v.Running() && ((ShutdownRequested && !v.Settings.Pause) || Operation is { IsAboutToStop: true } || !WantedSlots.ToCopy(v).IsEmpty) ? LeavingSince ?? v.At : null };
+        state = state with
+        {
+            Store = state.Store.Seen(
+                isKnown: v.Cluster?.Find(v.Self) is not null,
+                Store.ShortTimes.After(v.Cluster, v.Settings, v.Self, v.At),
+                v.At
+            ),
+        };
+        state = state with
+        {
+            LeavingSince =
+                v.Running()
+                && (
+                    (ShutdownRequested && !v.Settings.Pause)
+                    || Operation is { IsAboutToStop: true }
+                    || !WantedSlots.ToCopy(v).IsEmpty
+                )
+                    ? LeavingSince ?? v.At
+                    : null,
+        };
         return state.AfterLoss(v with { State = state });
     }
 
@@ -30,14 +48,24 @@ public sealed partial record NodeState
         if (!v.Running())
         {
             // What lies here may have been left behind since, or be the work of a rewind that was cut off.
-            return this with { Server = Server.FoundStopped(), Lineage = v.Directory() is null ? Lineage.Settled() : Lineage.InDoubt() };
+            return this with
+            {
+                Server = Server.FoundStopped(),
+                Lineage = v.Directory() is null ? Lineage.Settled() : Lineage.InDoubt(),
+            };
         }
 
         // A deadline was left for a primary, or for one that was about to be: a promotion may be under way in a server that looks
         // like a standby, and takes effect without being told again.
-        var state = this with { Server = Server.FoundRunning(mayBePromoting: deadline is not null && v.Postgres.InRecovery != false) };
+        var state = this with
+        {
+            Server = Server.FoundRunning(mayBePromoting: deadline is not null && v.Postgres.InRecovery != false),
+        };
         return (v with { State = state }).MayBeWritable()
-            ? state with { Leadership = Leadership.NotKnown(until: deadline ?? v.At + v.Settings.RetryTimeout) }
+            ? state with
+            {
+                Leadership = Leadership.NotKnown(until: deadline ?? v.At + v.Settings.RetryTimeout),
+            }
             : state;
     }
 
@@ -52,11 +80,19 @@ public sealed partial record NodeState
         }
 
         return identity.IsKnown && Server.Served.Directory.IsKnown && identity != Server.Served.Directory
-            ? this with { Server = Server.Lost(identity, isOwnWork: IsMaking(v)), Lineage = lineage.InDoubt() }
-            : this with { Lineage = lineage };
+            ? this with
+            {
+                Server = Server.Lost(identity, isOwnWork: IsMaking(v)),
+                Lineage = lineage.InDoubt(),
+            }
+            : this with
+            {
+                Lineage = lineage,
+            };
     }
 
-    private static bool IsMaking(NodeView v) => v.Job is { Spec: JobSpec.BaseBackup or JobSpec.Bootstrap or JobSpec.Discard };
+    private static bool IsMaking(NodeView v) =>
+        v.Job is { Spec: JobSpec.BaseBackup or JobSpec.Bootstrap or JobSpec.Discard };
 
     private NodeState AfterServer(NodeView v)
     {
@@ -64,7 +100,9 @@ public sealed partial record NodeState
         {
             return this with
             {
-                Server = (v.Job is null ? Server.PrimaryEnded(v.At, shortLife: v.Settings.Ttl) : Server).WentDown(v.Settings.Reloads),
+                Server = (v.Job is null ? Server.PrimaryEnded(v.At, shortLife: v.Settings.Ttl) : Server).WentDown(
+                    v.Settings.Reloads
+                ),
                 Promotion = Promotion.NumberMayBeUsed(),
                 UpkeepDone = UpkeepDone.CheckpointIs(CheckpointState.NotNeeded),
 
@@ -87,19 +125,31 @@ public sealed partial record NodeState
         return sql.InRecovery ? state : state with { Promotion = PromotionState.None, Lineage = Lineage.Settled() };
     }
 
-    private NodeState AfterWal(NodeView v) => v.Sql() switch
-    {
-        { InRecovery: false, Timeline.IsKnown: true } sql => this with { Lineage = Lineage.Writes(sql.Timeline) },
-        { ReplicationState: "streaming" } sql => this with
+    private NodeState AfterWal(NodeView v) =>
+        v.Sql() switch
         {
-            Lineage = Lineage.Streams(v.LeaderIsRunningPrimary() && sql.Timeline.IsKnown && sql.Timeline == v.Cluster?.LeaderMember?.Timeline ? (v.LeaderName(), sql.Timeline) : null),
-        },
-        null when !v.Running() && v.Directory() is { HasStandbySignal: false, Unfinished: false, HasBackupLabel: false } directory
-                && directory.State is not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
-            // The control file speaks of the timeline before until the first checkpoint after a promotion.
-            => this with { Lineage = Lineage.Writes(Timeline.Max(Lineage.WroteOn, directory.Checkpoint.Timeline)) },
-        _ => this,
-    };
+            { InRecovery: false, Timeline.IsKnown: true } sql => this with { Lineage = Lineage.Writes(sql.Timeline) },
+            { ReplicationState: "streaming" } sql => this with
+            {
+                Lineage = Lineage.Streams(
+                    v.LeaderIsRunningPrimary()
+                    && sql.Timeline.IsKnown
+                    && sql.Timeline == v.Cluster?.LeaderMember?.Timeline
+                        ? (v.LeaderName(), sql.Timeline)
+                        : null
+                ),
+            },
+            null
+                when !v.Running()
+                    && v.Directory() is { HasStandbySignal: false, Unfinished: false, HasBackupLabel: false } directory
+                    && directory.State is not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
+                // The control file speaks of the timeline before until the first checkpoint after a promotion.
+                => this with
+                {
+                    Lineage = Lineage.Writes(Timeline.Max(Lineage.WroteOn, directory.Checkpoint.Timeline)),
+                },
+            _ => this,
+        };
 
     /// <summary>
     /// Where a stopped standby's history ends is not known before it has replayed what it has: only then can it turn out to have
@@ -108,12 +158,26 @@ public sealed partial record NodeState
     /// </summary>
     private NodeState AfterStream(NodeView v)
     {
-        var isStuck = v.Job is null && v.Sql() is { InRecovery: true } sql && (sql.ReplicationState != "streaming" || IsFedInVain(sql))
-            && v.RunningPrimary() is not null && v.Upstream() is { } source && (source.Name == v.LeaderName() || source.Remote is not null);
-        var offered = v.IsReplica() && v.LeaderIsAnother() && !v.Settings.Tags.NoStream && v.Cluster is { } cluster ? cluster.Status.Optime : Lsn.Unknown;
+        var isStuck =
+            v.Job is null
+            && v.Sql() is { InRecovery: true } sql
+            && (sql.ReplicationState != "streaming" || IsFedInVain(sql))
+            && v.RunningPrimary() is not null
+            && v.Upstream() is { } source
+            && (source.Name == v.LeaderName() || source.Remote is not null);
+        var offered =
+            v.IsReplica() && v.LeaderIsAnother() && !v.Settings.Tags.NoStream && v.Cluster is { } cluster
+                ? cluster.Status.Optime
+                : Lsn.Unknown;
         return this with
         {
-            Lineage = isStuck ? Lineage.GotStuck(v.At, v.Sql()?.Replayed ?? default, patience: v.Settings.LoopWait + v.Settings.RetryTimeout) : Lineage.GotOn(),
+            Lineage = isStuck
+                ? Lineage.GotStuck(
+                    v.At,
+                    v.Sql()?.Replayed ?? default,
+                    patience: v.Settings.LoopWait + v.Settings.RetryTimeout
+                )
+                : Lineage.GotOn(),
             Starvation = Starvation.After(Starvation, v.At, v.Position(), offered),
         };
     }
@@ -121,8 +185,15 @@ public sealed partial record NodeState
     /// <summary>A remote primary publishes no timeline. So only arriving WAL tells that the server at its address is another one than at the last comparison.</summary>
     private NodeState AfterMovement(NodeView v)
     {
-        var wal = v.Running() && !v.IsPrimary() ? WalMovement.After(Wal, v.Sql()?.AskedAt ?? v.At, v.Position(), v.Settings.LoopWait) : null;
-        var followsRemote = v.Settings.Standby is not null && wal is { HasMoved: true } && wal != Wal && v.Sql() is { ReplicationState: "streaming" };
+        var wal =
+            v.Running() && !v.IsPrimary()
+                ? WalMovement.After(Wal, v.Sql()?.AskedAt ?? v.At, v.Position(), v.Settings.LoopWait)
+                : null;
+        var followsRemote =
+            v.Settings.Standby is not null
+            && wal is { HasMoved: true }
+            && wal != Wal
+            && v.Sql() is { ReplicationState: "streaming" };
         var standstill = v.Sql() is { InRecovery: true } sql ? WalStandstill.After(Standstill, sql) : Standstill;
         return this with
         {
@@ -134,16 +205,22 @@ public sealed partial record NodeState
 
     /// <summary>It streams again, and replays nothing of it: PostgreSQL takes WAL of another timeline of the same number, and breaks off each time.</summary>
     private bool IsFedInVain(SqlReading.Answered sql) =>
-        Lineage.NotStreamingSince is not null && !sql.ReplayPaused && sql.Replayed == Lineage.StandsAt && sql.Replayed < sql.LatestEnd;
+        Lineage.NotStreamingSince is not null
+        && !sql.ReplayPaused
+        && sql.Replayed == Lineage.StandsAt
+        && sql.Replayed < sql.LatestEnd;
 
     /// <summary>Who has what of this primary's commits.</summary>
-    private NodeState AfterStandbys(NodeView v) => v.Sql() switch
-    {
-        { } sql when v.Settings.Sync.IsOn =>
-            this with { Replication = WithDistrusted(Replication.Looked(sql), v, sql) },
-        null when v.Running() => this,
-        _ => this with { Replication = Replication.Forgotten() },
-    };
+    private NodeState AfterStandbys(NodeView v) =>
+        v.Sql() switch
+        {
+            { } sql when v.Settings.Sync.IsOn => this with
+            {
+                Replication = WithDistrusted(Replication.Looked(sql), v, sql),
+            },
+            null when v.Running() => this,
+            _ => this with { Replication = Replication.Forgotten() },
+        };
 
     private StandbyProgress WithDistrusted(StandbyProgress progress, NodeView v, SqlReading.Answered sql)
     {
@@ -167,8 +244,14 @@ public sealed partial record NodeState
         }
 
         return cluster.Initialize == "" && (VoidClaim == DcsVersion.Absent || VoidClaim == cluster.InitializeVersion)
-            ? this with { VoidClaim = cluster.InitializeVersion }
-            : this with { DiscardedUnfinished = false };
+            ? this with
+            {
+                VoidClaim = cluster.InitializeVersion,
+            }
+            : this with
+            {
+                DiscardedUnfinished = false,
+            };
     }
 
     /// <summary>The cluster follows another one than before, or none any more: what was found out about its history says nothing of that.</summary>
@@ -177,10 +260,17 @@ public sealed partial record NodeState
         var remote = v.Remote();
         if (remote?.ConnUrl == Remote?.ConnUrl)
         {
-            return FormerRemote is not null && (v.LeaderIsRunningPrimary() || v.IsPrimary()) ? this with { FormerRemote = null } : this;
+            return FormerRemote is not null && (v.LeaderIsRunningPrimary() || v.IsPrimary())
+                ? this with
+                {
+                    FormerRemote = null,
+                }
+                : this;
         }
 
-        var isDoubtful = v.Directory() is not null && (remote is not null || Lineage.State is RewindState.Needed or RewindState.Failed);
+        var isDoubtful =
+            v.Directory() is not null
+            && (remote is not null || Lineage.State is RewindState.Needed or RewindState.Failed);
         return this with
         {
             Remote = remote,
@@ -207,7 +297,12 @@ public sealed partial record NodeState
             return state with { Lineage = Lineage.InDoubt() };
         }
 
-        return v.HasLease() && v.At < Leadership.Authority.FenceAt ? state : state with { Leadership = Leadership.MayTry(v.At, v.Settings.RetryTimeout) };
+        return v.HasLease() && v.At < Leadership.Authority.FenceAt
+            ? state
+            : state with
+            {
+                Leadership = Leadership.MayTry(v.At, v.Settings.RetryTimeout),
+            };
     }
 
     private NodeState AfterPicture(NodeView v)
@@ -220,7 +315,13 @@ public sealed partial record NodeState
         var state = this with
         {
             Store = cluster.HasValidInitialize || v.HasLease() ? Store.Joined() : Store,
-            Failsafe = Failsafe.Looked(cluster, v.Self, v.Settings.Failsafe, asOf, isGivenAway: Store.IsGivenAway(cluster)),
+            Failsafe = Failsafe.Looked(
+                cluster,
+                v.Self,
+                v.Settings.Failsafe,
+                asOf,
+                isGivenAway: Store.IsGivenAway(cluster)
+            ),
         };
         if (cluster.Leader is null)
         {
@@ -232,7 +333,15 @@ public sealed partial record NodeState
         var (published, own) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, v.Timeline());
         return cluster.LeaderName == v.Self || !published.IsKnown || (!own.IsKnown && !IsLongInStarting(v))
             ? state
-            : state with { Lineage = Lineage.Beside(cluster.LeaderName, published, own, isPrimary: cluster.LeaderMember is { IsPrimaryByRole: true }) };
+            : state with
+            {
+                Lineage = Lineage.Beside(
+                    cluster.LeaderName,
+                    published,
+                    own,
+                    isPrimary: cluster.LeaderMember is { IsPrimaryByRole: true }
+                ),
+            };
     }
 
     /// <summary>
@@ -240,7 +349,9 @@ public sealed partial record NodeState
     /// file, and disturbs nothing if it only has much to replay.
     /// </summary>
     private static bool IsLongInStarting(NodeView v) =>
-        v.IsStartingStandby() && v.State.Server.StartingSince is { } since && v.At >= since + v.Settings.LoopWait + v.Settings.RetryTimeout;
+        v.IsStartingStandby()
+        && v.State.Server.StartingSince is { } since
+        && v.At >= since + v.Settings.LoopWait + v.Settings.RetryTimeout;
 
     /// <summary>Rights that the picture, the clock or the end of the server took away.</summary>
     private NodeState AfterLoss(NodeView v)
@@ -261,5 +372,10 @@ public sealed partial record NodeState
         return isLost ? state.WithoutRight() : state;
     }
 
-    private NodeState WithoutRight() => this with { Leadership = Leadership.Lost(), Promotion = Promotion.Came(PromotionStep.Untried) };
+    private NodeState WithoutRight() =>
+        this with
+        {
+            Leadership = Leadership.Lost(),
+            Promotion = Promotion.Came(PromotionStep.Untried),
+        };
 }

@@ -18,7 +18,8 @@ public sealed record NodeView(
     NodeState State,
     JobView? Job,
     ImmutableArray<RequestView> Requests,
-    int Dice)
+    int Dice
+)
 {
     /// <summary>A tick is due whose upkeep was not begun yet: positions are published once for each.</summary>
     public bool IsTick { get; init; }
@@ -29,9 +30,10 @@ public sealed record NodeView(
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
     /// <summary>What this node may do at this moment: under pause the operator's word, else what the loop remembers.</summary>
-    public NodeAuthority Authority => Settings.Pause && State.Leadership.Authority is not NodeAuthority.Bootstrap
-        ? new NodeAuthority.Pause()
-        : State.Leadership.Authority;
+    public NodeAuthority Authority =>
+        Settings.Pause && State.Leadership.Authority is not NodeAuthority.Bootstrap
+            ? new NodeAuthority.Pause()
+            : State.Leadership.Authority;
 
     /// <summary>Null while the store is silent.</summary>
     public ClusterState? Cluster => (Dcs as DcsReading.Answered)?.Cluster;
@@ -43,7 +45,13 @@ public sealed record RequestView(long Id, OperatorRequest Request, Instant Asked
 /// <summary>A job as decisions see it. At most one runs; its end is an event.</summary>
 /// <param name="Permit">A destructive phase waits for this permit; null when none is asked.</param>
 public sealed record JobView(
-    long Id, Server.JobSpec Spec, Instant StartedAt, string Phase, Server.PermitKind? Permit, bool CancelRequested)
+    long Id,
+    Server.JobSpec Spec,
+    Instant StartedAt,
+    string Phase,
+    Server.PermitKind? Permit,
+    bool CancelRequested
+)
 {
     public string Label => Spec.Label;
 }

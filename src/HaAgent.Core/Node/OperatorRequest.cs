@@ -7,15 +7,17 @@ namespace HaAgent.Core.Node;
 /// <summary>What an operator asks of this node: a value that the core judges.</summary>
 public abstract record OperatorRequest
 {
-    private OperatorRequest()
-    {
-    }
+    private OperatorRequest() { }
 
     /// <summary>POST /switchover, or /failover with a leader named. Empty names: not given.</summary>
     /// <param name="At">Null: now.</param>
     /// <param name="AllowSlotLoss">Accept a candidate without copies of the permanent logical slots.</param>
     public sealed record Switchover(
-        NodeName Leader, NodeName Candidate, DateTimeOffset? At = null, bool AllowSlotLoss = false) : OperatorRequest;
+        NodeName Leader,
+        NodeName Candidate,
+        DateTimeOffset? At = null,
+        bool AllowSlotLoss = false
+    ) : OperatorRequest;
 
     /// <summary>POST /failover to a candidate.</summary>
     public sealed record Failover(NodeName Candidate) : OperatorRequest;
@@ -52,9 +54,7 @@ public abstract record OperatorRequest
 /// <summary>How the core answered a request, in order: one admission or refusal, and for an admitted one its end.</summary>
 public abstract record TicketState
 {
-    private TicketState()
-    {
-    }
+    private TicketState() { }
 
     public sealed record Waiting : TicketState;
 
@@ -74,8 +74,12 @@ public abstract record TicketState
 /// <summary>The claim check of one request. Completed by the loop; awaited by the handler with its own deadline.</summary>
 public sealed class Ticket(long id, OperatorRequest request, Instant askedAt)
 {
-    private readonly TaskCompletionSource<TicketState> _judged = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<TicketState> _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<TicketState> _judged = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
+    private readonly TaskCompletionSource<TicketState> _finished = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
 
     public long Id { get; } = id;
     public OperatorRequest Request { get; } = request;

@@ -74,15 +74,22 @@ public static class PublishedState
 
     /// <summary>The same holds as soon as the successor has the leader key, because it takes writes before it has published that.</summary>
     /// <remarks>The state stays <c>running</c> during this time. The successor may still fail, and then the others must count on this server.</remarks>
-    internal static bool RefusesReaders(NodeView v) => IsUncheckedFormerPrimary(v) && v.LeaderIsAnother() && v.Remote() is null;
+    internal static bool RefusesReaders(NodeView v) =>
+        IsUncheckedFormerPrimary(v) && v.LeaderIsAnother() && v.Remote() is null;
 
-    private static bool IsUncheckedFormerPrimary(NodeView v) => v.State.Lineage is { State: RewindState.CheckDue, MayHaveOwnRows: true } && !v.Paused();
+    private static bool IsUncheckedFormerPrimary(NodeView v) =>
+        v.State.Lineage is { State: RewindState.CheckDue, MayHaveOwnRows: true } && !v.Paused();
 
     private static PostgresState WhileStopped(NodeView v) =>
         v.State.Server.StartFailed is not null ? PostgresState.StartFailed
-        : v.State.Server.WasStoppedByAgent || v.State.Operation?.DownSince is not null || !v.State.Server.HasAnswered || HasEndedCleanly(v) ? PostgresState.Stopped
+        : v.State.Server.WasStoppedByAgent
+        || v.State.Operation?.DownSince is not null
+        || !v.State.Server.HasAnswered
+        || HasEndedCleanly(v)
+            ? PostgresState.Stopped
         : PostgresState.Crashed;
 
     /// <summary>Whoever stopped it: the last thing that a server does is to note its orderly end in the control file.</summary>
-    private static bool HasEndedCleanly(NodeView v) => v.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery };
+    private static bool HasEndedCleanly(NodeView v) =>
+        v.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery };
 }

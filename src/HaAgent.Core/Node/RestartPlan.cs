@@ -22,4 +22,9 @@ public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, b
 /// <param name="Published">What members and tools read: the request's fields in its order, a JSON object.</param>
 /// <param name="PostmasterStart">Of the server that it was asked for; null: none answered.</param>
 public sealed record ScheduledRestart(
-    DateTimeOffset At, RestartFilter Filter, TimeSpan? Timeout, string Published, DateTimeOffset? PostmasterStart = null);
+    DateTimeOffset At,
+    RestartFilter Filter,
+    TimeSpan? Timeout,
+    string Published,
+    DateTimeOffset? PostmasterStart = null
+);

@@ -7,7 +7,8 @@ namespace HaAgent.Core.Node;
 public sealed record Rule(string Id, Func<NodeView, Decision?> Decide)
 {
     /// <summary>A rule that is passed over while an operator has paused the cluster.</summary>
-    public static Rule Automatic(string id, Func<NodeView, Decision?> decide) => new(id, v => v.Settings.Pause ? null : decide(v));
+    public static Rule Automatic(string id, Func<NodeView, Decision?> decide) =>
+        new(id, v => v.Settings.Pause ? null : decide(v));
 }
 
 /// <summary>What the loop does when a rule of a table throws an exception.</summary>

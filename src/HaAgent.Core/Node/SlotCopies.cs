@@ -28,9 +28,9 @@ internal static class SlotCopies
         return
         [
             .. from slot in sql.Slots
-               where sql.InRecovery && !slot.IsLost && slot.ConfirmedFlush <= sql.Position
-               where names.Contains(slot.Name) || slot is { IsFailover: true, BlocksSynchronization: false }
-               select slot.Name,
+            where sql.InRecovery && !slot.IsLost && slot.ConfirmedFlush <= sql.Position
+            where names.Contains(slot.Name) || slot is { IsFailover: true, BlocksSynchronization: false }
+            select slot.Name,
         ];
     }
 
@@ -43,7 +43,8 @@ internal static class SlotCopies
             return RequiredSlots.Published(cluster, v.Settings);
         }
 
-        var present = WantedSlots.Logical(v, sql, cluster)
+        var present = WantedSlots
+            .Logical(v, sql, cluster)
             .Where(wanted => sql.Slots.Any(slot => slot.Is(wanted) && !slot.IsLost));
         return new(cluster, [.. present.Select(slot => slot.Name)]);
     }
@@ -63,15 +64,21 @@ internal static class SlotCopies
 
         var until = loss.At + v.Settings.PrimaryRaceBackoff + YieldTimeout;
         var required = Required(v);
-        var better = Candidates.Rivals(v).Select(peer => peer.Name).FirstOrDefault(name =>
-            name != loss.Leader && required.Rank(name) < required.Rank(v.Self) && TiesWithThisNode(v, name));
+        var better = Candidates
+            .Rivals(v)
+            .Select(peer => peer.Name)
+            .FirstOrDefault(name =>
+                name != loss.Leader && required.Rank(name) < required.Rank(v.Self) && TiesWithThisNode(v, name)
+            );
         return v.At < until && !better.IsNobody ? (better, until) : null;
     }
 
     private static bool TiesWithThisNode(NodeView v, NodeName name)
     {
-        if (Candidates.Of(v, name) is not { Answer: PeerAnswer.Answered peer } reading
-            || !Candidates.Counts(v, reading))
+        if (
+            Candidates.Of(v, name) is not { Answer: PeerAnswer.Answered peer } reading
+            || !Candidates.Counts(v, reading)
+        )
         {
             return false;
         }

@@ -10,13 +10,17 @@ internal static class SlotPositions
     public static IEnumerable<KeyValuePair<string, Lsn>> ToPublish(NodeView v, SqlReading.Answered sql)
     {
         var own = v.Self.SlotName();
-        var positions = sql.Slots
-            .Where(slot => slot.Name != own && (slot.IsPhysical || v.Settings.PermanentSlots.Any(slot.Is)) && !slot.IsFailover)
+        var positions = sql
+            .Slots.Where(slot =>
+                slot.Name != own && (slot.IsPhysical || v.Settings.PermanentSlots.Any(slot.Is)) && !slot.IsFailover
+            )
             .Select(slot => KeyValuePair.Create(slot.Name, slot.IsPhysical ? slot.Restart : slot.ConfirmedFlush))
             .Where(slot => slot.Value.IsKnown)
             .Concat(OfLostLogicalSlots(v, sql))
             .Append(KeyValuePair.Create(own, sql.Position));
-        return v.Settings.MemberSlotsTtl > TimeSpan.Zero ? positions : positions.Where(slot => v.Settings.PermanentSlots.Any(permanent => permanent.Name == slot.Key));
+        return v.Settings.MemberSlotsTtl > TimeSpan.Zero
+            ? positions
+            : positions.Where(slot => v.Settings.PermanentSlots.Any(permanent => permanent.Name == slot.Key));
     }
 
     /// <summary>
@@ -30,5 +34,6 @@ internal static class SlotPositions
         select KeyValuePair.Create(wanted.Name, last);
 
     /// <summary>No further than this server is itself.</summary>
-    public static Lsn Here(SqlReading.Answered sql, Lsn passed) => Lsn.Min(passed, sql.InRecovery ? sql.Replayed : sql.Flushed);
+    public static Lsn Here(SqlReading.Answered sql, Lsn passed) =>
+        Lsn.Min(passed, sql.InRecovery ? sql.Replayed : sql.Flushed);
 }

@@ -26,7 +26,12 @@ internal static class SyncView
     public static Change? Next(NodeView v)
     {
         var state = v.State.Replication;
-        if (v.Sql() is not { } sql || v.Job is not (null or { Spec: JobSpec.StopForHandOver or JobSpec.StopForRestart }) || state.IsStepping || sql.AskedAt < state.SteppedAt)
+        if (
+            v.Sql() is not { } sql
+            || v.Job is not (null or { Spec: JobSpec.StopForHandOver or JobSpec.StopForRestart })
+            || state.IsStepping
+            || sql.AskedAt < state.SteppedAt
+        )
         {
             return null;
         }
@@ -34,13 +39,17 @@ internal static class SyncView
         if (v.LeadsStandbyCluster() && sql.InRecovery)
         {
             // What was promised of commits here is over: it must not bind an election after the cluster is promoted again.
-            return v.HasLease() && v.Cluster is { Sync: { IsActive: true } old } && state.Overwritten != old.Version ? new Change.NoSync(old.Version) : null;
+            return v.HasLease() && v.Cluster is { Sync: { IsActive: true } old } && state.Overwritten != old.Version
+                ? new Change.NoSync(old.Version)
+                : null;
         }
 
         if (sql.InRecovery)
         {
             // Nobody commits here. But whoever does after a promotion is to wait, and that takes a checkpointer which has read some name.
-            return v.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0 ? new Change.OfNames(SyncNames.Placeholder) : null;
+            return v.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
+                ? new Change.OfNames(SyncNames.Placeholder)
+                : null;
         }
 
         if (!v.HasLease() || !v.HasKey() || v.Cluster is not { } cluster || state.Overwritten == cluster.Sync.Version)
@@ -53,8 +62,11 @@ internal static class SyncView
             return cluster.Sync.IsActive ? new Change.NoSync(cluster.Sync.Version) : null;
         }
 
-        if (state.MustEmptySync || cluster.Sync.IsUnreadable
-            || v.State.Store.Rollback?.StaleSync == cluster.Sync.Version)
+        if (
+            state.MustEmptySync
+            || cluster.Sync.IsUnreadable
+            || v.State.Store.Rollback?.StaleSync == cluster.Sync.Version
+        )
         {
             return new Change.OfSync(Quorum: 0, Standbys: [], cluster.Sync.Version);
         }
@@ -66,7 +78,10 @@ internal static class SyncView
 
         var inForce = state.InForce;
         var active = Active(v, sql, cluster, inForce);
-        var places = new Places([.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. inForce.Names, .. active], v.Self.Value);
+        var places = new Places(
+            [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. inForce.Names, .. active],
+            v.Self.Value
+        );
         var settings = v.Settings.Sync;
         var situation = new SyncSituation(
             IsOurs: cluster.Sync.Leader == v.Self,
@@ -76,7 +91,8 @@ internal static class SyncView
             places.Of(state.Ready.Intersect(inForce.Names)),
             settings.NodeCount,
             EachConfirms: settings.Mode == SyncMode.On,
-            settings.IsStrict);
+            settings.IsStrict
+        );
         if (state.NamesWritten != sql.SynchronousStandbyNames && SyncPlan.Overlap(situation.Election, situation.Commit))
         {
             // Other names may lie in the server's files, and come into force whenever it reads them. Until that is settled nothing is planned.
@@ -85,14 +101,19 @@ internal static class SyncView
 
         return SyncPlan.Next(situation) switch
         {
-            SyncStep.WriteElection { To: var to } => new Change.OfSync(to.Quorum, places.Names(to.Voters), cluster.Sync.Version),
+            SyncStep.WriteElection { To: var to } => new Change.OfSync(
+                to.Quorum,
+                places.Names(to.Voters),
+                cluster.Sync.Version
+            ),
             SyncStep.SetCommit { To: var to } => new Change.OfNames(Text(to, places)),
             _ => null,
         };
     }
 
     /// <summary>A standby that commits wait for streams and confirms nothing; null: none does.</summary>
-    public static string? Stalled(NodeView v) => v.State.Replication.InForce.Names.FirstOrDefault(v.State.Replication.HasStalled);
+    public static string? Stalled(NodeView v) =>
+        v.State.Replication.InForce.Names.FirstOrDefault(v.State.Replication.HasStalled);
 
     /// <summary>In strict mode no standby is there to confirm a commit. Null: that cannot be told now.</summary>
     public static bool? AreCommitsDelayed(NodeView v) =>
@@ -105,7 +126,8 @@ internal static class SyncView
     /// What this node would commit after a promotion now would wait for standbys, if it has to. False only for a moment after the mode was switched on:
     /// until the checkpointer has read the configuration.
     /// </summary>
-    public static bool CommitsWouldWait(NodeView v) => v.State.Replication.CommitsWait || string.IsNullOrEmpty(NamesToBeginWith(v));
+    public static bool CommitsWouldWait(NodeView v) =>
+        v.State.Replication.CommitsWait || string.IsNullOrEmpty(NamesToBeginWith(v));
 
     /// <summary>
     /// A leader of a synchronous cluster looks at its standbys often: while one is gone, clients wait for it. Most often where a change is to be seen
@@ -113,9 +135,16 @@ internal static class SyncView
     /// </summary>
     public static TimeSpan? LookAgainAfter(NodeView v) =>
         !v.Settings.Sync.IsOn || !v.HasLease() || v.Sql() is not { } sql ? null
-        : sql.InRecovery ? CommitsWouldWait(v) ? null : WhileSettling
+        : sql.InRecovery
+            ? CommitsWouldWait(v) ? null
+                : WhileSettling
         : !v.State.Replication.AreInForce
-            || (v.State.Replication.SteppedAt is { } stepped && v.At < stepped + Settling && (sql.AskedAt < stepped || !IsSettled(v))) ? WhileSettling
+        || (
+            v.State.Replication.SteppedAt is { } stepped
+            && v.At < stepped + Settling
+            && (sql.AskedAt < stepped || !IsSettled(v))
+        )
+            ? WhileSettling
         : BetweenLooks;
 
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(1);
@@ -151,14 +180,29 @@ internal static class SyncView
     /// Where the last standby has just stopped streaming, it counts as there for one <c>loop_wait</c>: a short break of the network is not to end the
     /// protection. In strict mode it makes no difference, for no commit ends without one.
     /// </summary>
-    private static ImmutableArray<string> Active(NodeView v, SqlReading.Answered sql, ClusterState cluster, CommitNames inForce)
+    private static ImmutableArray<string> Active(
+        NodeView v,
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        CommitNames inForce
+    )
     {
         var active = Trusted(v, sql, cluster);
         return !active.IsEmpty || v.Settings.Sync.IsStrict
             ? active
-            : [.. inForce.Names.Where(name => (cluster.Members.FirstOrDefault(member => Is(member.Name.Value, name)) is { } member ? !member.Tags.NoSync : !v.ListsAllMembers())
-                && !v.State.Replication.Distrusted.Names.Contains(name)
-                && v.State.Replication.StreamedAt.TryGetValue(name, out var at) && v.At < at + v.Settings.LoopWait)];
+            :
+            [
+                .. inForce.Names.Where(name =>
+                    (
+                        cluster.Members.FirstOrDefault(member => Is(member.Name.Value, name)) is { } member
+                            ? !member.Tags.NoSync
+                            : !v.ListsAllMembers()
+                    )
+                    && !v.State.Replication.Distrusted.Names.Contains(name)
+                    && v.State.Replication.StreamedAt.TryGetValue(name, out var at)
+                    && v.At < at + v.Settings.LoopWait
+                ),
+            ];
     }
 
     private static ImmutableArray<string> Trusted(NodeView v, SqlReading.Answered sql, ClusterState cluster)
@@ -166,7 +210,15 @@ internal static class SyncView
         var progress = v.State.Replication;
         var senders = sql.WalSenders.RemoveAll(sender => progress.Distrusted.Names.Contains(sender.ApplicationName));
         return SyncCandidates.Active(
-            sql with { WalSenders = senders }, cluster, v.Settings.Sync, v.Self, progress.HasStalled);
+            sql with
+            {
+                WalSenders = senders,
+            },
+            cluster,
+            v.Settings.Sync,
+            v.Self,
+            progress.HasStalled
+        );
     }
 
     private static string Text(CommitRule rule, Places places) =>
@@ -178,7 +230,13 @@ internal static class SyncView
     private sealed class Places(IEnumerable<string> names, string self)
     {
         private readonly ImmutableArray<string> _names =
-            [.. names.Where(name => name.Length > 0 && !Is(name, self)).Distinct(StringComparer.OrdinalIgnoreCase).Order(StringComparer.OrdinalIgnoreCase).Take(64)];
+        [
+            .. names
+                .Where(name => name.Length > 0 && !Is(name, self))
+                .Distinct(StringComparer.OrdinalIgnoreCase)
+                .Order(StringComparer.OrdinalIgnoreCase)
+                .Take(64),
+        ];
 
         public MemberSet Of(IEnumerable<string> some)
         {
@@ -193,10 +251,12 @@ internal static class SyncView
         }
 
         /// <summary>Who may lead after this node. Its own name in <c>/sync</c> counts for nothing: it has everything.</summary>
-        public ElectionRule Of(SyncState sync) => sync is { IsActive: true, IsUnreadable: false }
-            ? new(Of([.. sync.Voters, sync.Leader.Value]), sync.Quorum)
-            : ElectionRule.OnlyThisNode;
+        public ElectionRule Of(SyncState sync) =>
+            sync is { IsActive: true, IsUnreadable: false }
+                ? new(Of([.. sync.Voters, sync.Leader.Value]), sync.Quorum)
+                : ElectionRule.OnlyThisNode;
 
-        public ImmutableArray<string> Names(MemberSet some) => [.. _names.Where((_, place) => (some.Bits >> place & 1) != 0)];
+        public ImmutableArray<string> Names(MemberSet some) =>
+            [.. _names.Where((_, place) => (some.Bits >> place & 1) != 0)];
     }
 }

@@ -14,7 +14,8 @@ public sealed record UpkeepState
     public CheckpointState Checkpoint { get; private init; }
 
     /// <summary>Slots to keep although their member may be gone, and when it was last seen.</summary>
-    public ImmutableSortedDictionary<string, Instant> RetainedSlots { get; private init; } = ImmutableSortedDictionary<string, Instant>.Empty;
+    public ImmutableSortedDictionary<string, Instant> RetainedSlots { get; private init; } =
+        ImmutableSortedDictionary<string, Instant>.Empty;
 
     /// <summary>Logical slots of the leader of which a copy would be of use here, as it last told.</summary>
     public ImmutableArray<string> SlotsToCopy { get; private init; } = [];
@@ -52,7 +53,11 @@ public sealed record UpkeepState
 
     internal UpkeepState CheckpointIs(CheckpointState state) => this with { Checkpoint = state };
 
-    internal UpkeepState Retains(ImmutableSortedDictionary<string, Instant> slots) => this with { RetainedSlots = slots };
+    internal UpkeepState Retains(ImmutableSortedDictionary<string, Instant> slots) =>
+        this with
+        {
+            RetainedSlots = slots,
+        };
 
     internal UpkeepState ComparedSlots(ImmutableArray<string> toCopy) => this with { SlotsToCopy = toCopy };
 
@@ -67,7 +72,12 @@ public sealed record UpkeepState
     internal UpkeepState ChangedSlots(Instant at) => this with { SlotsChangedAt = at };
 
     /// <param name="json">Null: whether it is there is not known.</param>
-    internal UpkeepState WroteMember(string? json, Instant at) => this with { MemberWritten = json, MemberWrittenAt = at };
+    internal UpkeepState WroteMember(string? json, Instant at) =>
+        this with
+        {
+            MemberWritten = json,
+            MemberWrittenAt = at,
+        };
 
     internal UpkeepState WroteStatus(Instant at) => this with { StatusWrittenAt = at };
 

@@ -15,10 +15,18 @@ internal sealed record WantedSlot(bool IsUsedHere, Lsn Passed);
 internal static class WantedSlots
 {
     /// <summary>By name.</summary>
-    public static SortedDictionary<string, WantedSlot> Physical(NodeView v, SqlReading.Answered sql, ClusterState cluster)
+    public static SortedDictionary<string, WantedSlot> Physical(
+        NodeView v,
+        SqlReading.Answered sql,
+        ClusterState cluster
+    )
     {
         var wanted = new SortedDictionary<string, WantedSlot>(StringComparer.Ordinal);
-        foreach (var member in cluster.Members.Where(member => member.Name != v.Self && !member.Tags.NoStream && member.ConnUrl is not null))
+        foreach (
+            var member in cluster.Members.Where(member =>
+                member.Name != v.Self && !member.Tags.NoStream && member.ConnUrl is not null
+            )
+        )
         {
             var isFedByMe = IsFedByMe(v, sql, cluster, member);
             if (MayFeedAnybody(v) || isFedByMe)
@@ -29,7 +37,13 @@ internal static class WantedSlots
 
         foreach (var slot in Permanent(v, sql).Where(slot => slot.IsPhysical))
         {
-            wanted.TryAdd(slot.Name, new(IsUsedHere: Leads(v, sql), SlotPositions.Here(sql, cluster.Status.Slots.GetValueOrDefault(slot.Name))));
+            wanted.TryAdd(
+                slot.Name,
+                new(
+                    IsUsedHere: Leads(v, sql),
+                    SlotPositions.Here(sql, cluster.Status.Slots.GetValueOrDefault(slot.Name))
+                )
+            );
         }
 
         wanted.Remove(v.Self.SlotName());
@@ -38,38 +52,58 @@ internal static class WantedSlots
 
     /// <summary>Logical slots, on the primary and on whoever may lead after it. A standby cluster has none.</summary>
     public static IEnumerable<PermanentSlot> Logical(NodeView v, SqlReading.Answered sql, ClusterState cluster) =>
-        v.Settings.Standby is not null || (sql.InRecovery && SlotOnPrimary(v, cluster) is null) ? []
-        : Permanent(v, sql).Where(slot => !slot.IsPhysical && !IsOfMember(slot, v, cluster));
+        v.Settings.Standby is not null || (sql.InRecovery && SlotOnPrimary(v, cluster) is null)
+            ? []
+            : Permanent(v, sql).Where(slot => !slot.IsPhysical && !IsOfMember(slot, v, cluster));
 
     /// <summary>Logical slots of the leader that a replica does not have.</summary>
     public static IEnumerable<PermanentSlot> Missing(NodeView v) =>
         v.Sql() is { InRecovery: true } sql && v.Cluster is { } cluster && v.LeaderIsAnother() && v.Settings.UseSlots
-            ? Logical(v, sql, cluster).Where(slot => cluster.Status.Slots.ContainsKey(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name))
+            ? Logical(v, sql, cluster)
+                .Where(slot =>
+                    cluster.Status.Slots.ContainsKey(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
+                )
             : [];
 
     /// <summary>Those that this replica is to stop for now.</summary>
     public static ImmutableArray<PermanentSlot> ToCopy(NodeView v) =>
-        !v.State.UpkeepDone.SlotsToCopy.IsEmpty && !v.Paused() && v.State.Operation is null && v.LeaderIsRunningPrimary() && v.Sql() is { ReplicationState: "streaming" } && IsMyTurn(v)
+        !v.State.UpkeepDone.SlotsToCopy.IsEmpty
+        && !v.Paused()
+        && v.State.Operation is null
+        && v.LeaderIsRunningPrimary()
+        && v.Sql() is { ReplicationState: "streaming" }
+        && IsMyTurn(v)
             ? [.. Missing(v).Where(slot => v.State.UpkeepDone.SlotsToCopy.Contains(slot.Name))]
             : [];
 
     /// <summary>The names of logical slots that are never made, because a member needs the name.</summary>
     public static IEnumerable<string> NamedLikeMembers(NodeView v, ClusterState cluster) =>
-        v.Settings.PermanentSlots.Where(slot => !slot.IsPhysical && IsOfMember(slot, v, cluster)).Select(slot => slot.Name);
+        v
+            .Settings.PermanentSlots.Where(slot => !slot.IsPhysical && IsOfMember(slot, v, cluster))
+            .Select(slot => slot.Name);
 
     /// <summary>The name is taken: a member streams by a slot of this name, or did a short while ago.</summary>
     public static bool IsOfMember(PermanentSlot slot, NodeView v, ClusterState cluster) =>
-        cluster.Members.Any(member => member.Name.SlotName() == slot.Name) || cluster.Status.RetainSlots.Contains(slot.Name) || v.Self.SlotName() == slot.Name;
+        cluster.Members.Any(member => member.Name.SlotName() == slot.Name)
+        || cluster.Status.RetainSlots.Contains(slot.Name)
+        || v.Self.SlotName() == slot.Name;
 
     /// <summary>Physical slots of members that are gone, and not for long enough.</summary>
     public static ImmutableHashSet<string> Absent(NodeView v, SqlReading.Answered sql, ClusterState cluster) =>
-        sql.InRecovery && !MayFeedAnybody(v) ? [] : [.. cluster.Status.RetainSlots.Union(v.State.UpkeepDone.RetainedSlots.Keys).Where(name => name != v.Self.SlotName())];
+        sql.InRecovery && !MayFeedAnybody(v)
+            ? []
+            :
+            [
+                .. cluster
+                    .Status.RetainSlots.Union(v.State.UpkeepDone.RetainedSlots.Keys)
+                    .Where(name => name != v.Self.SlotName()),
+            ];
 
     /// <summary>The slot of the primary through which WAL comes to this node, if need be over others. Null: there is none.</summary>
     public static string? SlotOnPrimary(NodeView v, ClusterState cluster)
     {
         var (name, tags) = (v.Self, v.Settings.Tags);
-        for (var passed = new HashSet<NodeName>(); !tags.NoStream && passed.Add(name);)
+        for (var passed = new HashSet<NodeName>(); !tags.NoStream && passed.Add(name); )
         {
             if (tags.ReplicateFrom == cluster.LeaderName || cluster.Find(tags.ReplicateFrom) is not { } source)
             {
@@ -94,18 +128,27 @@ internal static class WantedSlots
     private static bool IsMyTurn(NodeView v)
     {
         var replicas = v.Cluster!.Members.Where(member => member.Name != v.LeaderName()).ToList(); // there is a leader
-        return replicas.Count < 2 || (!replicas.Exists(other => other.Name != v.Self && other.State is "stopping" or "starting" or "restarting")
-            && v.Utc.Ticks / (3 * v.Settings.LoopWait).Ticks % replicas.Count == replicas.FindIndex(replica => replica.Name == v.Self));
+        return replicas.Count < 2
+            || (
+                !replicas.Exists(other =>
+                    other.Name != v.Self && other.State is "stopping" or "starting" or "restarting"
+                )
+                && v.Utc.Ticks / (3 * v.Settings.LoopWait).Ticks % replicas.Count
+                    == replicas.FindIndex(replica => replica.Name == v.Self)
+            );
     }
 
     /// <summary>It may lead one day, and is to have kept what the others need by then.</summary>
-    private static bool MayFeedAnybody(NodeView v) => v.Settings.MemberSlotsTtl > TimeSpan.Zero && !v.Settings.Tags.NoFailover;
+    private static bool MayFeedAnybody(NodeView v) =>
+        v.Settings.MemberSlotsTtl > TimeSpan.Zero && !v.Settings.Tags.NoFailover;
 
     /// <summary>The member streams from this node, or should.</summary>
     private static bool IsFedByMe(NodeView v, SqlReading.Answered sql, ClusterState cluster, Member member)
     {
         var cascades = !member.Tags.ReplicateFrom.IsNobody && cluster.Find(member.Tags.ReplicateFrom) is not null;
-        return Leads(v, sql) ? !cascades || member.Tags.ReplicateFrom == v.Self : member.Tags.ReplicateFrom == v.Self && member.Name != cluster.LeaderName;
+        return Leads(v, sql)
+            ? !cascades || member.Tags.ReplicateFrom == v.Self
+            : member.Tags.ReplicateFrom == v.Self && member.Name != cluster.LeaderName;
     }
 
     /// <summary>Who names no other source streams from here.</summary>
@@ -117,6 +160,9 @@ internal static class WantedSlots
     private static Lsn Passed(SqlReading.Answered sql, ClusterState cluster, Member member)
     {
         var told = cluster.Status.Slots.GetValueOrDefault(member.Name.SlotName());
-        return SlotPositions.Here(sql, told.IsKnown && member.Tags.ReplicateFrom.IsNobody ? told : Lsn.Max(told, member.Position));
+        return SlotPositions.Here(
+            sql,
+            told.IsKnown && member.Tags.ReplicateFrom.IsNobody ? told : Lsn.Max(told, member.Position)
+        );
     }
 }

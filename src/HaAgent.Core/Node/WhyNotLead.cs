@@ -19,9 +19,14 @@ internal static class WhyNotLead
             return ReasonId.RewindNeeded;
         }
 
-        var dangerous = settings.Unsupported.Where(setting => setting.EndangersCommits).Select(setting => setting.Name).ToList();
-        return dangerous.Count > 0 ? new Reason(ReasonId.UnsupportedSettings, new() { Text = string.Join(", ", dangerous) })
-            : settings.Standby is null && guard.WatchdogProblem is { } problem ? new Reason(ReasonId.WatchdogUnusable, new() { Text = problem })
+        var dangerous = settings
+            .Unsupported.Where(setting => setting.EndangersCommits)
+            .Select(setting => setting.Name)
+            .ToList();
+        return dangerous.Count > 0
+                ? new Reason(ReasonId.UnsupportedSettings, new() { Text = string.Join(", ", dangerous) })
+            : settings.Standby is null && guard.WatchdogProblem is { } problem
+                ? new Reason(ReasonId.WatchdogUnusable, new() { Text = problem })
             : state.Failsafe.IsUnlisted ? ReasonId.NotInFailsafe // before the tag, which tells the others of it
             : settings.Tags.NoFailover ? ReasonId.NotAllowed
             : null;
@@ -32,7 +37,8 @@ internal static class WhyNotLead
         Barred(v) is { } barred ? barred
         : FailsafeView.WhyBound(v) is { } bound ? bound
         : !v.Position().IsKnown ? ReasonId.PositionUnknown
-        : v.RequestNamesMe() && v.Request() is { IsSwitchover: true } && SyncElection.MayLackCommits(v) ? ReasonId.NotSynchronous
+        : v.RequestNamesMe() && v.Request() is { IsSwitchover: true } && SyncElection.MayLackCommits(v)
+            ? ReasonId.NotSynchronous
         : v.At < v.State.Leadership.HoldBackUntil && !v.RequestNamesMe() ? HeldBack(v.State.Leadership.HoldBackUntil)
         : !v.RenewalDue() ? HeldBack(v.State.Leadership.RenewAt) // the last try was refused a moment ago
         : null;
@@ -47,10 +53,21 @@ internal static class WhyNotLead
         }
 
         // In a standby cluster the last leader may have had more, which was rewound since.
-        var (optime, clusterTimeline) = (v.Settings.Standby is null ? v.Cluster!.Status.Optime : Lsn.Unknown, v.Cluster!.ClusterTimeline);
+        var (optime, clusterTimeline) = (
+            v.Settings.Standby is null ? v.Cluster!.Status.Optime : Lsn.Unknown,
+            v.Cluster!.ClusterTimeline
+        );
         if (optime.IsKnown && optime.AheadOf(v.Position()) > v.Settings.MaximumLagOnFailover)
         {
-            return new(ReasonId.LagTooLarge, new() { Mine = v.Position(), Theirs = optime, Bound = v.Settings.MaximumLagOnFailover });
+            return new(
+                ReasonId.LagTooLarge,
+                new()
+                {
+                    Mine = v.Position(),
+                    Theirs = optime,
+                    Bound = v.Settings.MaximumLagOnFailover,
+                }
+            );
         }
 
         return v.Settings.CheckTimeline && (!v.Timeline().IsKnown || v.Timeline() < clusterTimeline)

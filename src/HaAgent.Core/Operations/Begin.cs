@@ -13,7 +13,8 @@ internal static class Begin
     /// <remarks>In a standby cluster no server is: what was a primary comes up as a standby.</remarks>
     /// <param name="why">The start; where it has to wait, what it waits for is said instead.</param>
     public static Decision Primary(NodeView v, TimeSpan timeout, string label, Reason why) =>
-        v.Settings.Standby is not null ? new StartJob(new JobSpec.StartReplica(v.Upstream(), timeout, label), ReasonId.StartAsStandbyLeader)
+        v.Settings.Standby is not null
+            ? new StartJob(new JobSpec.StartReplica(v.Upstream(), timeout, label), ReasonId.StartAsStandbyLeader)
         : v.Guard.MissingSince is not null && !v.Paused() ? new Wait(ReasonId.NoGuard)
         : WhenTooLate(v) ?? WriteGate.BeforeStart(v) ?? new StartJob(StartPrimary(v, timeout, label), why);
 
@@ -23,9 +24,10 @@ internal static class Begin
     /// <summary>
     /// What becomes writable now would have to be stopped at once, for the lease is about to end: first it is renewed. Null: there is time.
     /// </summary>
-    public static Decision? WhenTooLate(NodeView v) => v.State.Leadership.Authority is var authority && v.At >= authority.FenceAt
-        ? new Wait(new(ReasonId.TooLateToBegin, new() { At = authority.Until }))
-        : null;
+    public static Decision? WhenTooLate(NodeView v) =>
+        v.State.Leadership.Authority is var authority && v.At >= authority.FenceAt
+            ? new Wait(new(ReasonId.TooLateToBegin, new() { At = authority.Until }))
+            : null;
 
     /// <summary>What changes or makes the data directory. After a failure it is not begun again before its time: null.</summary>
     public static Decision? Repair(NodeView v, JobSpec job, Reason why) =>
@@ -38,5 +40,6 @@ internal static class Begin
         : v.Settings.PgCtlTimeout;
 
     /// <summary>For who has nothing better to do until then.</summary>
-    public static Decision WaitForRepair(NodeView v, Reason why) => new Wait(why, v.State.Server.RepairFailedAt + v.Settings.LoopWait);
+    public static Decision WaitForRepair(NodeView v, Reason why) =>
+        new Wait(why, v.State.Server.RepairFailedAt + v.Settings.LoopWait);
 }

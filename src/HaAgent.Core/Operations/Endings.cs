@@ -7,18 +7,21 @@ namespace HaAgent.Core.Operations;
 /// <summary>What operators are told when an admitted request has come to its end: HTTP status and sentence (rest-api.md 10).</summary>
 internal static class Endings
 {
-    public static (int Code, string Text) OfRestart(RestartOutcome outcome) => outcome switch
-    {
-        RestartOutcome.Done => (200, "restarted successfully"),
-        RestartOutcome.StillStarting => (503, "postgres is still starting"),
-        _ => (503, "restart failed"),
-    };
+    public static (int Code, string Text) OfRestart(RestartOutcome outcome) =>
+        outcome switch
+        {
+            RestartOutcome.Done => (200, "restarted successfully"),
+            RestartOutcome.StillStarting => (503, "postgres is still starting"),
+            _ => (503, "restart failed"),
+        };
 
     /// <returns>Null: it has not come to its end.</returns>
     public static (int Code, string Text)? OfHandOver(ClusterState cluster, OperatorRequest request, NodeName oldLeader)
     {
         var isSwitchover = request is OperatorRequest.Switchover;
-        var candidate = request is OperatorRequest.Switchover switchover ? switchover.Candidate : ((OperatorRequest.Failover)request).Candidate;
+        var candidate = request is OperatorRequest.Switchover switchover
+            ? switchover.Candidate
+            : ((OperatorRequest.Failover)request).Candidate;
         var leader = cluster.LeaderName;
         if (!leader.IsNobody && leader != oldLeader)
         {

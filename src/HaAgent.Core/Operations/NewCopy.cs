@@ -11,7 +11,8 @@ namespace HaAgent.Core.Operations;
 internal static class NewCopy
 {
     /// <summary>When the next one may begin; null: at once. A new leader is tried after one <c>loop_wait</c>.</summary>
-    public static Instant? NextAt(NodeView v) => v.State.Server.RepairFailedAt + v.State.Server.FailedCopies.WaitUnder(v.LeaderName(), v.Settings.LoopWait);
+    public static Instant? NextAt(NodeView v) =>
+        v.State.Server.RepairFailedAt + v.State.Server.FailedCopies.WaitUnder(v.LeaderName(), v.Settings.LoopWait);
 
     /// <summary>From a running member tagged <c>clonefrom</c> that does not lead, else from the leader; null: nobody leads, or the last try has just failed.</summary>
     /// <param name="leaderOnly">From nobody else, and by pg_basebackup.</param>
@@ -23,9 +24,17 @@ internal static class NewCopy
             return null;
         }
 
-        if (v.Remote() is { HasAddress: true } remote && v.IsLongUnled() && v.Cluster is { HasValidInitialize: true, Initialize: { } identifier })
+        if (
+            v.Remote() is { HasAddress: true } remote
+            && v.IsLongUnled()
+            && v.Cluster is { HasValidInitialize: true, Initialize: { } identifier }
+        )
         {
-            return Begin.Repair(v, new JobSpec.BaseBackup(remote, SourceLeads: true, asked, Plain: leaderOnly, identifier), new(ReasonId.CloneFromRemote, new() { Node = remote.Name }));
+            return Begin.Repair(
+                v,
+                new JobSpec.BaseBackup(remote, SourceLeads: true, asked, Plain: leaderOnly, identifier),
+                new(ReasonId.CloneFromRemote, new() { Node = remote.Name })
+            );
         }
 
         if (v.Cluster is not { LeaderMember: { ConnUrl: { } leaderUrl } leader } cluster || leader.Name == v.Self)
@@ -33,16 +42,32 @@ internal static class NewCopy
             return null;
         }
 
-        var preferred = leaderOnly ? [] : cluster.Members.Where(member => IsPreferred(v, member) && member.Name != leader.Name).ToArray();
+        var preferred = leaderOnly
+            ? []
+            : cluster.Members.Where(member => IsPreferred(v, member) && member.Name != leader.Name).ToArray();
         var source = preferred.Length > 0 ? preferred[v.Dice % preferred.Length] : leader;
-        return Begin.Repair(v, new JobSpec.BaseBackup(new(source.Name, source.ConnUrl ?? leaderUrl), SourceLeads: source == leader, asked, Plain: leaderOnly, cluster.Initialize ?? ""),
-            new(source == leader ? ReasonId.CloneFromLeader : ReasonId.CloneFromReplica, new() { Node = source.Name }));
+        return Begin.Repair(
+            v,
+            new JobSpec.BaseBackup(
+                new(source.Name, source.ConnUrl ?? leaderUrl),
+                SourceLeads: source == leader,
+                asked,
+                Plain: leaderOnly,
+                cluster.Initialize ?? ""
+            ),
+            new(source == leader ? ReasonId.CloneFromLeader : ReasonId.CloneFromReplica, new() { Node = source.Name })
+        );
     }
 
     /// <summary>From a backup, while nobody leads; null: no method can do that, or the last try has just failed.</summary>
     public static Decision? MakeWithoutLeader(NodeView v) =>
-        v.Settings.CopiesWithoutLeader && v.Cluster is { Leader: null, HasValidInitialize: true, Initialize: { } identifier }
-            ? Begin.Repair(v, new JobSpec.BaseBackup(null, SourceLeads: false, SystemIdentifier: identifier), ReasonId.CloneWithoutLeader)
+        v.Settings.CopiesWithoutLeader
+        && v.Cluster is { Leader: null, HasValidInitialize: true, Initialize: { } identifier }
+            ? Begin.Repair(
+                v,
+                new JobSpec.BaseBackup(null, SourceLeads: false, SystemIdentifier: identifier),
+                ReasonId.CloneWithoutLeader
+            )
             : null;
 
     private static bool IsPreferred(NodeView v, Member member) =>

@@ -14,8 +14,7 @@ internal static class NextTimeline
     /// Not for longer than a <c>loop_wait</c> if the store denies it (its user may write Patroni's keys only): that must not leave the
     /// cluster without a primary. A store that is silent denies nothing: another may lead before this node can write the number down.
     /// </remarks>
-    public static bool MustBeReserved(NodeView v) =>
-        !IsReserved(v) && !v.State.Promotion.MayGoWithoutNumber;
+    public static bool MustBeReserved(NodeView v) => !IsReserved(v) && !v.State.Promotion.MayGoWithoutNumber;
 
     public static Decision Reserve(NodeView v) =>
         new Decision.ReserveTimeline(Unused(v), new(ReasonId.TimelineReserved, new() { MyTimeline = Unused(v) }));
@@ -32,7 +31,11 @@ internal static class NextTimeline
     /// <summary>Also of members that are gone: a server that died as leader comes back with its timeline.</summary>
     private static Timeline HighestKnown(NodeView v)
     {
-        var highest = Timeline.Max(v.Timeline(), v.State.Lineage.WroteOn, v.Directory()?.Checkpoint.Timeline ?? default);
+        var highest = Timeline.Max(
+            v.Timeline(),
+            v.State.Lineage.WroteOn,
+            v.Directory()?.Checkpoint.Timeline ?? default
+        );
         highest = Timeline.Max(highest, Eligibility.NewestTimeline(v), v.State.Data.Record.Reached.Timeline);
         foreach (var cluster in new[] { v.Cluster, v.State.Store.LastLed }.OfType<ClusterState>())
         {
@@ -40,7 +43,9 @@ internal static class NextTimeline
             highest = cluster.Members.Aggregate(highest, (most, member) => Timeline.Max(most, member.Timeline));
         }
 
-        return v.State.Peers.Answers.Values.Select(reading => reading.Answer).OfType<PeerAnswer.Answered>()
+        return v
+            .State.Peers.Answers.Values.Select(reading => reading.Answer)
+            .OfType<PeerAnswer.Answered>()
             .Aggregate(highest, (most, peer) => Timeline.Max(most, peer.Timeline));
     }
 }

@@ -21,10 +21,13 @@ internal static class PromiseToLeader
             return new Verdict.Refused(500, "Running as a leader");
         }
 
-        return v.HasKey() || v.State.Leadership.Authority is not NodeAuthority.None || v.State.Operation is { CreatesCluster: true }
-                || v.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap }
+        return v.HasKey()
+            || v.State.Leadership.Authority is not NodeAuthority.None
+            || v.State.Operation is { CreatesCluster: true }
+            || v.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap }
                 ? new Verdict.Refused(503, "About to run as a leader")
-            : v.LeaderIsAnother() && v.LeaderName() != asks ? new Verdict.Refused(503, $"{v.LeaderName()} holds the leader key")
+            : v.LeaderIsAnother() && v.LeaderName() != asks
+                ? new Verdict.Refused(503, $"{v.LeaderName()} holds the leader key")
             : new Verdict.Admitted();
     }
 }

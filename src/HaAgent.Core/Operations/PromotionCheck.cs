@@ -23,10 +23,11 @@ internal static class PromotionCheck
     }
 
     /// <summary>The HTTP status and text for the result of the job.</summary>
-    public static (int Code, string Text) Answer(JobResult result) => result switch
-    {
-        JobResult.Done => (200, "all commits of the source have been received"),
-        JobResult.Failed failed => (412, failed.Detail),
-        _ => (503, "the check was cancelled"),
-    };
+    public static (int Code, string Text) Answer(JobResult result) =>
+        result switch
+        {
+            JobResult.Done => (200, "all commits of the source have been received"),
+            JobResult.Failed failed => (412, failed.Detail),
+            _ => (503, "the check was cancelled"),
+        };
 }

@@ -22,49 +22,69 @@ public sealed partial record Switchover
     internal static readonly ImmutableArray<Rule> ChecksOfRequest =
     [
         new("P37", v => WhyNotCarriedOut(v) is { } why ? Clear(v, why) : null),
-
-        Rule.Automatic("P38", v => ScheduledAt(v) is { } at && v.Utc >= at
-            ? new BeginScheduledSwitchover(new(ReasonId.RequestScheduleDue, new() { Text = IsoTime.Text(at) }))
-            : null),
-
+        Rule.Automatic("P38", v =>
+            ScheduledAt(v) is { } at && v.Utc >= at
+                ? new BeginScheduledSwitchover(new(ReasonId.RequestScheduleDue, new() { Text = IsoTime.Text(at) }))
+                : null
+        ),
         // Under pause nothing begins by the clock.
-        new("P40", v => ScheduledAt(v) is { } at
-            ? new Wait(new(ReasonId.RequestAwaitsSchedule, new() { Text = IsoTime.Text(at) }), v.Paused() ? null : v.InstantOf(at))
-            : null),
-
-        new("P65", v => Asked(v) is { } request ? Candidates.Ask(v, Successors(v, request), since: default, ReasonId.SwitchoverCheckPeers) : null),
-
-        new("P70", v => Asked(v) is { } request && !Candidates.Able(v, Successors(v, request), default).Any(name => SharesHistory(v, name))
-            ? Clear(v, ReasonId.RequestNoCandidate)
-            : null),
+        new("P40", v =>
+            ScheduledAt(v) is { } at
+                ? new Wait(
+                    new(ReasonId.RequestAwaitsSchedule, new() { Text = IsoTime.Text(at) }),
+                    v.Paused() ? null : v.InstantOf(at)
+                )
+                : null
+        ),
+        new("P65", v =>
+            Asked(v) is { } request
+                ? Candidates.Ask(v, Successors(v, request), since: default, ReasonId.SwitchoverCheckPeers)
+                : null
+        ),
+        new("P70", v =>
+            Asked(v) is { } request
+            && !Candidates.Able(v, Successors(v, request), default).Any(name => SharesHistory(v, name))
+                ? Clear(v, ReasonId.RequestNoCandidate)
+                : null
+        ),
     ];
 
     /// <summary>For a running primary that holds the key.</summary>
     internal static readonly ImmutableArray<Rule> OnRequest =
     [
         .. ChecksOfRequest,
-
         // The consumer of a logical slot would lose the changes that it has not read yet.
         new("P71", RefuseSlotLoss),
-
         // An open election could be won by a member without the slots. All members, Patroni too, respect a named
         // candidate.
         new("P72", NameCandidateWithSlots),
-
         // Wait until a replica streams again. Stopping now would lose the commits that none has received yet. A round of questions also looks at the own
         // server anew, which shows who streams.
         new("P74", v => Asked(v) is { } request && v.Sql() is { } sql && AwaitsStreams(v, sql, request)
-            ? v.At >= sql.AskedAt + StreamsAgain
-                ? new AskPeers(Successors(v, request), Candidates.Timeout, ReasonId.SwitchoverAwaitsStreams)
-                : new Wait(ReasonId.SwitchoverAwaitsStreams, sql.AskedAt + StreamsAgain)
-            : null),
-
-        new("P80", v => Asked(v) is { } request
-            ? new StartJob(
-                new JobSpec.StopForHandOver(request.Candidate, ForShutdown: false, Manual: !request.IsSwitchover, request.Version, StopLimit(v)),
-                new(ReasonId.HandingOver, new() { Node = request.Candidate }))
-            { Begins = new Switchover(request.Candidate, ForShutdown: false) { IsFailover = !request.IsSwitchover } }
-            : null),
+                ? v.At >= sql.AskedAt + StreamsAgain
+                    ? new AskPeers(Successors(v, request), Candidates.Timeout, ReasonId.SwitchoverAwaitsStreams)
+                    : new Wait(ReasonId.SwitchoverAwaitsStreams, sql.AskedAt + StreamsAgain)
+                : null),
+        new("P80", v =>
+            Asked(v) is { } request
+                ? new StartJob(
+                    new JobSpec.StopForHandOver(
+                        request.Candidate,
+                        ForShutdown: false,
+                        Manual: !request.IsSwitchover,
+                        request.Version,
+                        StopLimit(v)
+                    ),
+                    new(ReasonId.HandingOver, new() { Node = request.Candidate })
+                )
+                {
+                    Begins = new Switchover(request.Candidate, ForShutdown: false)
+                    {
+                        IsFailover = !request.IsSwitchover,
+                    },
+                }
+                : null
+        ),
     ];
 
     internal static FailoverRequest? Asked(NodeView v) => v.HasLease() ? v.Request() : null;
@@ -89,9 +109,10 @@ public sealed partial record Switchover
             : null;
     }
 
-    internal static Decision? Clear(NodeView v, ReasonId why) => v.Cluster is { Failover: var request }
-        ? new ClearFailover(request.Version, new(why, new() { Node = request.Leader, Text = request.Action }))
-        : null;
+    internal static Decision? Clear(NodeView v, ReasonId why) =>
+        v.Cluster is { Failover: var request }
+            ? new ClearFailover(request.Version, new(why, new() { Node = request.Leader, Text = request.Action }))
+            : null;
 
     private static ImmutableArray<PeerAddress> Successors(NodeView v, FailoverRequest request) =>
         request.IsSwitchover ? Candidates.Successors(v, request.Candidate) : Candidates.For(v, request.Candidate);
@@ -103,7 +124,8 @@ public sealed partial record Switchover
         || (Candidates.Of(v, candidate)?.Answer is PeerAnswer.Answered peer && peer.Timeline == sql.Timeline);
 
     private static bool AwaitsStreams(NodeView v, SqlReading.Answered sql, FailoverRequest request) =>
-        v.Postgres.Process is ServerProcess.Running { Since: var since } && v.At < since + StreamsWithin
+        v.Postgres.Process is ServerProcess.Running { Since: var since }
+        && v.At < since + StreamsWithin
         && !Successors(v, request).Any(candidate => Streams(sql, candidate.Name));
 
     private static bool Streams(SqlReading.Answered sql, NodeName candidate) =>

@@ -41,41 +41,57 @@ public sealed partial record Switchover(NodeName Candidate, bool ForShutdown) : 
     public override Instant? DownSince => ShutDownAt;
 
     /// <summary>As long as this node has the key, tools are to see a leader.</summary>
-    public override PostgresRole? RoleToShow(NodeView v) => Step == SwitchoverStep.Confirming ? PostgresRole.Primary : null;
+    public override PostgresRole? RoleToShow(NodeView v) =>
+        Step == SwitchoverStep.Confirming ? PostgresRole.Primary : null;
 
-    internal override Operation? After(NodeEvent happened, NodeState state) => happened switch
-    {
-        JobEnded { Job: JobSpec.StopForHandOver, Result: JobResult.Down down, At: var at } => this with
+    internal override Operation? After(NodeEvent happened, NodeState state) =>
+        happened switch
         {
-            Step = SwitchoverStep.Confirming,
-            ShutDownAt = at,
-            FinalPosition = down.Facts.FinalPosition,
-            End = down.Facts.EndOfCheckpoint,
-            Timeline = down.Facts.Checkpoint.Timeline,
-            Streamed = down.Streamed,
-        },
-        JobEnded { Job: JobSpec.StopForHandOver, Result: JobResult.Failed } when !ForShutdown => this with { Step = SwitchoverStep.Broken },
-        JobEnded { Job: JobSpec.StopForHandOver } => null,
-        JobEnded { Job: JobSpec.StartPrimary, Result: JobResult.Started { Outcome: not StartOutcome.TooLate } or JobResult.Failed } => null,
-        KeyBeingReleased when Step != SwitchoverStep.Stopping => Released(),
+            JobEnded { Job: JobSpec.StopForHandOver, Result: JobResult.Down down, At: var at } => this with
+            {
+                Step = SwitchoverStep.Confirming,
+                ShutDownAt = at,
+                FinalPosition = down.Facts.FinalPosition,
+                End = down.Facts.EndOfCheckpoint,
+                Timeline = down.Facts.Checkpoint.Timeline,
+                Streamed = down.Streamed,
+            },
+            JobEnded { Job: JobSpec.StopForHandOver, Result: JobResult.Failed } when !ForShutdown => this with
+            {
+                Step = SwitchoverStep.Broken,
+            },
+            JobEnded { Job: JobSpec.StopForHandOver } => null,
+            JobEnded
+            {
+                Job: JobSpec.StartPrimary,
+                Result: JobResult.Started { Outcome: not StartOutcome.TooLate } or JobResult.Failed
+            } => null,
+            KeyBeingReleased when Step != SwitchoverStep.Stopping => Released(),
 
-        // From here on it is a server like any other: what was said of the one before must not keep it from being fenced.
-        AboutToBecomeWritable => null,
-        Observed { Seen: var seen } => AfterLook(seen with { State = state }),
-        _ => this,
-    };
+            // From here on it is a server like any other: what was said of the one before must not keep it from being fenced.
+            AboutToBecomeWritable => null,
+            Observed { Seen: var seen } => AfterLook(seen with { State = state }),
+            _ => this,
+        };
 
     private Switchover? AfterLook(NodeView v) =>
-        Step == SwitchoverStep.Stopping ? v.Job is null ? null : this
-        : v.Running() && !v.IsShuttingDown() ? null // started since, by us or by somebody: there is nothing left to hand over
-        : v.State.Leadership.Authority is NodeAuthority.None ? Released() // without the key neither
-        : this;
+        Step == SwitchoverStep.Stopping
+            ? v.Job is null
+                ? null
+                : this
+            : v.Running() && !v.IsShuttingDown()
+                ? null // started since, by us or by somebody: there is nothing left to hand over
+                : v.State.Leadership.Authority is NodeAuthority.None
+                    ? Released() // without the key neither
+                    : this;
 
     /// <summary>A server that did not stop in order has nothing to wait for then: it is repaired like any other.</summary>
-    private Switchover? Released() => Step == SwitchoverStep.Broken ? null : this with { Step = SwitchoverStep.Released };
+    private Switchover? Released() =>
+        Step == SwitchoverStep.Broken ? null : this with { Step = SwitchoverStep.Released };
 
     /// <summary>Without a limit the stop takes as long as it takes, and the operator reads what it waits for.</summary>
-    internal static TimeSpan? StopLimit(NodeView v) => v.Settings.PrimaryStopTimeout > TimeSpan.Zero ? v.Settings.PrimaryStopTimeout : null;
+    internal static TimeSpan? StopLimit(NodeView v) =>
+        v.Settings.PrimaryStopTimeout > TimeSpan.Zero ? v.Settings.PrimaryStopTimeout : null;
 }
 
 /// <summary>How far a switchover has come.</summary>

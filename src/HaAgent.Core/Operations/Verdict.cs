@@ -6,9 +6,7 @@ namespace HaAgent.Core.Operations;
 /// <summary>What is to be done about an operator's request.</summary>
 internal abstract record Verdict
 {
-    private Verdict()
-    {
-    }
+    private Verdict() { }
 
     public sealed record Admitted : Verdict;
 

@@ -98,11 +98,11 @@ internal static class WriteGate
 
     /// <summary>Includes members with <c>nofailover</c>, which cannot lead but can show what this node lacks.</summary>
     private static ImmutableArray<PeerAddress> OtherMembers(NodeView v) =>
-    [
-        .. from member in (v.Cluster ?? v.State.Store.Last)?.Members ?? []
-           where member.Name != v.Self && member.ApiUrl is not null
-           select new PeerAddress(member.Name, member.ApiUrl!),
-    ];
+        [
+            .. from member in (v.Cluster ?? v.State.Store.Last)?.Members ?? []
+            where member.Name != v.Self && member.ApiUrl is not null
+            select new PeerAddress(member.Name, member.ApiUrl!),
+        ];
 
     private static Reason? CheckRollback(NodeView v) =>
         v.State.Leadership.Origin == LockOrigin.Inherited && Eligibility.IsDcsInDoubt(v)
@@ -110,8 +110,11 @@ internal static class WriteGate
             : null;
 
     /// <summary>A start continues the old timeline, which is wrong once any later leader has been promoted.</summary>
-    private static Reason? CheckTimeline(NodeView v) => Eligibility.CheckTimeline(
-        v.DirectoryTimeline(), Timeline.Max(Eligibility.NewestTimeline(v), v.Cluster?.ClusterTimeline ?? default));
+    private static Reason? CheckTimeline(NodeView v) =>
+        Eligibility.CheckTimeline(
+            v.DirectoryTimeline(),
+            Timeline.Max(Eligibility.NewestTimeline(v), v.Cluster?.ClusterTimeline ?? default)
+        );
 
     /// <summary>
     /// Checks that no member has more WAL on this timeline, or on a later one of the cluster's history.
@@ -125,7 +128,15 @@ internal static class WriteGate
                 : answer.Timeline == own.Timeline;
             if (isComparable && own.Lsn.IsKnown && answer.Position > own.Lsn && !Eligibility.IsDiverged(answer))
             {
-                return new(ReasonId.AnotherHasMoreWal, new() { Node = name, Mine = own.Lsn, Theirs = answer.Position });
+                return new(
+                    ReasonId.AnotherHasMoreWal,
+                    new()
+                    {
+                        Node = name,
+                        Mine = own.Lsn,
+                        Theirs = answer.Position,
+                    }
+                );
             }
         }
 

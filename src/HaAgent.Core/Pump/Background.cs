@@ -17,8 +17,12 @@ internal sealed class Background(WakeUp wake, FaultBarrier faults)
         {
             _running.Add(task);
             task.ContinueWith(
-                static (_, state) => ((WakeUp)state!).Set(), wake, // the state given in the next argument
-                CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                static (_, state) => ((WakeUp)state!).Set(),
+                wake, // the state given in the next argument
+                CancellationToken.None,
+                TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default
+            );
         }
     }
 

@@ -102,7 +102,10 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
     public Task BackOffAsync(string activity, CancellationToken cancellation = default) =>
         Task.Delay(Backoff(activity), clock, cancellation);
 
-    [LoggerMessage(EventId = 1030, Level = LogLevel.Error,
-        Message = "Internal error in {Activity}. The agent keeps running and will retry. Please report this as a bug")]
+    [LoggerMessage(
+        EventId = 1030,
+        Level = LogLevel.Error,
+        Message = "Internal error in {Activity}. The agent keeps running and will retry. Please report this as a bug"
+    )]
     private static partial void InternalError(ILogger logger, string activity, Exception exception);
 }

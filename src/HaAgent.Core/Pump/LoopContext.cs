@@ -38,7 +38,12 @@ public class LoopContext : SynchronizationContext, IDisposable
         try
         {
             var task = main();
-            task.ContinueWith(_ => Post(static _ => { }, null), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            task.ContinueWith(
+                _ => Post(static _ => { }, null),
+                CancellationToken.None,
+                TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default
+            );
             while (!task.IsCompleted)
             {
                 AwaitPosted();
@@ -57,9 +62,7 @@ public class LoopContext : SynchronizationContext, IDisposable
     /// <summary>Runs what is posted now and what that posts, until nothing is left.</summary>
     public void RunPending()
     {
-        while (RunOne())
-        {
-        }
+        while (RunOne()) { }
     }
 
     public void Dispose()

@@ -41,7 +41,10 @@ internal sealed class WakeUp
         {
             using var timer = alarms.CreateTimer(
                 static sleeper => ((TaskCompletionSource)sleeper!).TrySetResult(), // given in the next argument
-                next, left < Longest ? left : Longest, Timeout.InfiniteTimeSpan);
+                next,
+                left < Longest ? left : Longest,
+                Timeout.InfiniteTimeSpan
+            );
             await next.Task;
         }
 

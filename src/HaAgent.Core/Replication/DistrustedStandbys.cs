@@ -26,7 +26,11 @@ public sealed record DistrustedStandbys
 
     /// <param name="names">The names to check: the other members and the synchronous standbys.</param>
     internal DistrustedStandbys After(
-        SqlReading.Answered sql, IEnumerable<string> names, ImmutableArray<Member> members, HaSettings settings)
+        SqlReading.Answered sql,
+        IEnumerable<string> names,
+        ImmutableArray<Member> members,
+        HaSettings settings
+    )
     {
         var next = None with { Names = None.Names.Union(members.Where(StandbyTrust.HasOtherData).Select(NameOf)) };
         foreach (var name in names.Distinct(Comparer))
@@ -37,9 +41,10 @@ public sealed record DistrustedStandbys
                 // A member publishes its state once in each loop_wait, so its record may merely be late.
                 var since = DeniedSince.GetValueOrDefault(name, sql.AskedAt);
                 next = next with { DeniedSince = next.DeniedSince.SetItem(name, since) };
-                problem = sql.AskedAt < since + settings.LoopWait + settings.RetryTimeout
-                    ? null
-                    : $"a replication connection uses the application_name {name}, but that member is not streaming";
+                problem =
+                    sql.AskedAt < since + settings.LoopWait + settings.RetryTimeout
+                        ? null
+                        : $"a replication connection uses the application_name {name}, but that member is not streaming";
             }
 
             if (problem is not null)

@@ -47,7 +47,8 @@ public sealed record StandbyProgress
     public ImmutableHashSet<string> Ready { get; private init; } = NoNames;
 
     /// <summary>When each standby was last seen to stream from here.</summary>
-    public ImmutableDictionary<string, Instant> StreamedAt { get; private init; } = ImmutableDictionary<string, Instant>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
+    public ImmutableDictionary<string, Instant> StreamedAt { get; private init; } =
+        ImmutableDictionary<string, Instant>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>A step is being carried out, or was by then: readings and pictures from before do not show it. Null: none was.</summary>
     public Instant? SteppedAt { get; private init; }
@@ -66,14 +67,16 @@ public sealed record StandbyProgress
     /// </summary>
     public bool MustEmptySync { get; private init; }
 
-    private static ImmutableHashSet<string> NoNames { get; } = ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
+    private static ImmutableHashSet<string> NoNames { get; } =
+        ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>How far each standby has confirmed, and since when it stands there although there is more; by name, whatever its case.</summary>
     private ImmutableDictionary<string, (Lsn At, Instant Since)> Moved { get; init; } =
         ImmutableDictionary<string, (Lsn At, Instant Since)>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>It streams, and has confirmed nothing for long although there is more: its host is lost, or it hangs.</summary>
-    public bool HasStalled(string name) => Moved.TryGetValue(name, out var moved) && LookedAt >= moved.Since + StallsAfter;
+    public bool HasStalled(string name) =>
+        Moved.TryGetValue(name, out var moved) && LookedAt >= moved.Since + StallsAfter;
 
     /// <summary>PostgreSQL itself gives such a connection up after <c>wal_sender_timeout</c>, 60 s. Commits that wait for it need not.</summary>
     private static readonly TimeSpan StallsAfter = TimeSpan.FromSeconds(10);
@@ -96,8 +99,14 @@ public sealed record StandbyProgress
             LookedAt = sql.AskedAt,
             IsOfPrimary = !sql.InRecovery,
             CommitsWait = CommitsWait && sql.SynchronousStandbyNames.Length > 0,
-            StreamedAt = StreamedAt.SetItems(Present(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.AskedAt))),
-            Moved = confirmed.ToImmutableDictionary(standby => standby.Key, standby => Position(standby.Key, standby.Value, sql), StringComparer.OrdinalIgnoreCase),
+            StreamedAt = StreamedAt.SetItems(
+                Present(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.AskedAt))
+            ),
+            Moved = confirmed.ToImmutableDictionary(
+                standby => standby.Key,
+                standby => Position(standby.Key, standby.Value, sql),
+                StringComparer.OrdinalIgnoreCase
+            ),
         };
         if (sql.SynchronousStandbyNames != Names)
         {
@@ -124,7 +133,11 @@ public sealed record StandbyProgress
         }
 
         var safeAt = SafeAt.IsKnown ? SafeAt : sql.Position;
-        return seen with { SafeAt = safeAt, Ready = Ready.Union(confirmed.Where(standby => standby.Value >= safeAt).Select(standby => standby.Key)) };
+        return seen with
+        {
+            SafeAt = safeAt,
+            Ready = Ready.Union(confirmed.Where(standby => standby.Value >= safeAt).Select(standby => standby.Key)),
+        };
     }
 
     /// <param name="sync"><c>/sync</c> as it is now; null while the DCS is unreachable.</param>
@@ -143,22 +156,30 @@ public sealed record StandbyProgress
 
     /// <summary>Who streams. A server that has just become primary has its standbys yet to come: they count as if they had been there.</summary>
     private IEnumerable<string> Present(ImmutableDictionary<string, Lsn> confirmed, SqlReading.Answered sql) =>
-        IsOfPrimary || sql.InRecovery ? confirmed.Keys : confirmed.Keys.Union(SyncNames.Parse(sql.SynchronousStandbyNames)?.Names ?? [], StringComparer.OrdinalIgnoreCase);
+        IsOfPrimary || sql.InRecovery
+            ? confirmed.Keys
+            : confirmed.Keys.Union(
+                SyncNames.Parse(sql.SynchronousStandbyNames)?.Names ?? [],
+                StringComparer.OrdinalIgnoreCase
+            );
 
     private (Lsn At, Instant Since) Position(string name, Lsn confirmed, SqlReading.Answered sql) =>
-        Moved.TryGetValue(name, out var before) && before.At == confirmed && confirmed < sql.Position ? before : (confirmed, sql.AskedAt);
+        Moved.TryGetValue(name, out var before) && before.At == confirmed && confirmed < sql.Position
+            ? before
+            : (confirmed, sql.AskedAt);
 
     /// <summary>
     /// The mode is off, or the server is down. A step that is under way goes on. The standbys of a server that has crashed get the time to come back
     /// to it.
     /// </summary>
-    internal StandbyProgress Forgotten() => None with
-    {
-        IsStepping = IsStepping,
-        Overwritten = IsStepping ? Overwritten : null,
-        StreamedAt = StreamedAt,
-        MustEmptySync = MustEmptySync,
-    };
+    internal StandbyProgress Forgotten() =>
+        None with
+        {
+            IsStepping = IsStepping,
+            Overwritten = IsStepping ? Overwritten : null,
+            StreamedAt = StreamedAt,
+            MustEmptySync = MustEmptySync,
+        };
 
     /// <summary>A server was started. If there are names in its files, its checkpointer reads them before it does anything else.</summary>
     internal StandbyProgress Started() => this with { CommitsWait = true };
@@ -166,14 +187,21 @@ public sealed record StandbyProgress
     /// <summary>The DCS went back, so the version that was last overwritten may be the current one again.</summary>
     internal StandbyProgress DcsRolledBack() => this with { Overwritten = null };
 
-    internal StandbyProgress Begins(SyncStepBegan began) => this with { IsStepping = true, Overwritten = began.Overwrites, NamesWritten = began.Names ?? NamesWritten };
+    internal StandbyProgress Begins(SyncStepBegan began) =>
+        this with
+        {
+            IsStepping = true,
+            Overwritten = began.Overwrites,
+            NamesWritten = began.Names ?? NamesWritten,
+        };
 
-    internal StandbyProgress Ended(SyncStepEnded ended) => this with
-    {
-        IsStepping = false,
-        SteppedAt = ended.At,
-        Overwritten = ended.IsWritten ? Overwritten : null,
-    };
+    internal StandbyProgress Ended(SyncStepEnded ended) =>
+        this with
+        {
+            IsStepping = false,
+            SteppedAt = ended.At,
+            Overwritten = ended.IsWritten ? Overwritten : null,
+        };
 }
 
 /// <summary>A step of synchronous replication is being carried out.</summary>

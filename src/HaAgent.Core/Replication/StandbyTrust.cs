@@ -14,8 +14,9 @@ internal static class StandbyTrust
     /// <summary>The WAL senders that can acknowledge a commit under this name.</summary>
     /// <remarks><c>SyncRepGetCandidateStandbys</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
     public static ImmutableArray<WalSender> SendersNamed(SqlReading.Answered sql, string name) =>
-        sql.WalSenders.RemoveAll(sender => !sender.CanAcknowledge
-            || !string.Equals(sender.ApplicationName, name, StringComparison.OrdinalIgnoreCase));
+        sql.WalSenders.RemoveAll(sender =>
+            !sender.CanAcknowledge || !string.Equals(sender.ApplicationName, name, StringComparison.OrdinalIgnoreCase)
+        );
 
     /// <summary>Checks the replication connections that use a member's name.</summary>
     /// <returns>A sentence for the operator; null if there is no connection, or if it is the member's own.</returns>
@@ -48,8 +49,14 @@ internal static class StandbyTrust
     /// <summary>Whether the member's own record contradicts a connection under its name.</summary>
     /// <remarks>Older versions of Patroni publish no replication state.</remarks>
     public static bool DeniesStreaming(Member member) =>
-        member is { State: "stopped" or "crashed" or "start failed" }
-            or { CanKeepShortTimes: true, IsRunning: true, Position.IsKnown: true, ReplicationState: not "streaming" };
+        member
+            is { State: "stopped" or "crashed" or "start failed" }
+                or {
+                    CanKeepShortTimes: true,
+                    IsRunning: true,
+                    Position.IsKnown: true,
+                    ReplicationState: not "streaming"
+                };
 
     /// <summary>
     /// The member's data directory is being replaced, or may lack commits that were acknowledged for it.

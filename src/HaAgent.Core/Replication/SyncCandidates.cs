@@ -14,7 +14,13 @@ internal static class SyncCandidates
 
     /// <summary>Who is to be synchronous, best first. In mode <c>on</c> no more than are wanted.</summary>
     /// <param name="hasStalled">By the name of a member.</param>
-    public static ImmutableArray<string> Active(SqlReading.Answered sql, ClusterState cluster, SyncSettings settings, NodeName self, Func<string, bool> hasStalled)
+    public static ImmutableArray<string> Active(
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        SyncSettings settings,
+        NodeName self,
+        Func<string, bool> hasStalled
+    )
     {
         var fit = WithoutLaggards(Fit(sql, cluster, self), settings.MaximumLag, sql.Position)
             .OrderByDescending(candidate => candidate.Member.Tags.SyncPriority)
@@ -23,30 +29,40 @@ internal static class SyncCandidates
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
             .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
             .ToList();
-        var active = settings.Mode == SyncMode.Quorum
-            ? fit.Where((candidate, place) => !candidate.Member.Tags.NoFailover || place < settings.NodeCount)
-            : fit.Take(settings.NodeCount);
+        var active =
+            settings.Mode == SyncMode.Quorum
+                ? fit.Where((candidate, place) => !candidate.Member.Tags.NoFailover || place < settings.NodeCount)
+                : fit.Take(settings.NodeCount);
         return [.. active.Select(candidate => candidate.Member.Name.Value)];
     }
 
     /// <summary>By its own record: it runs, and its tags allow it.</summary>
-    public static bool MayBeSynchronous(Member member) => member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
+    public static bool MayBeSynchronous(Member member) =>
+        member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
 
     /// <summary>How far each standby that streams from here has confirmed; by name, whatever its case.</summary>
-    public static ImmutableDictionary<string, Lsn> Confirmed(SqlReading.Answered sql) => sql.WalSenders
-        .Where(sender => sender.CanAcknowledge)
-        .GroupBy(sender => sender.ApplicationName, StringComparer.OrdinalIgnoreCase)
-        .ToImmutableDictionary(same => same.Key, same => ConfirmedBy(same.Last(), sql), StringComparer.OrdinalIgnoreCase);
+    public static ImmutableDictionary<string, Lsn> Confirmed(SqlReading.Answered sql) =>
+        sql
+            .WalSenders.Where(sender => sender.CanAcknowledge)
+            .GroupBy(sender => sender.ApplicationName, StringComparer.OrdinalIgnoreCase)
+            .ToImmutableDictionary(
+                same => same.Key,
+                same => ConfirmedBy(same.Last(), sql),
+                StringComparer.OrdinalIgnoreCase
+            );
 
     private static IEnumerable<Candidate> Fit(SqlReading.Answered sql, ClusterState cluster, NodeName self)
     {
-        var streaming = sql.WalSenders
-            .Where(sender => sender.CanAcknowledge)
-            .ToList();
+        var streaming = sql.WalSenders.Where(sender => sender.CanAcknowledge).ToList();
         foreach (var member in cluster.Members)
         {
-            if (member.Name == self || !MayBeSynchronous(member)
-                || SenderOf(streaming, member.Name) is not { } sender || ConfirmedBy(sender, sql) is not { IsKnown: true } confirmed || IsToCascade(streaming, cluster, member, self))
+            if (
+                member.Name == self
+                || !MayBeSynchronous(member)
+                || SenderOf(streaming, member.Name) is not { } sender
+                || ConfirmedBy(sender, sql) is not { IsKnown: true } confirmed
+                || IsToCascade(streaming, cluster, member, self)
+            )
             {
                 continue;
             }
@@ -59,7 +75,7 @@ internal static class SyncCandidates
     private static bool IsToCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
     {
         var seen = new HashSet<NodeName> { member.Name };
-        for (var source = member.Tags.ReplicateFrom; !source.IsNobody && source != self && seen.Add(source);)
+        for (var source = member.Tags.ReplicateFrom; !source.IsNobody && source != self && seen.Add(source); )
         {
             if (cluster.Find(source) is not { IsRunning: true } found)
             {
@@ -77,7 +93,11 @@ internal static class SyncCandidates
         return false;
     }
 
-    private static IEnumerable<Candidate> WithoutLaggards(IEnumerable<Candidate> candidates, ByteCount? maximum, Lsn own)
+    private static IEnumerable<Candidate> WithoutLaggards(
+        IEnumerable<Candidate> candidates,
+        ByteCount? maximum,
+        Lsn own
+    )
     {
         var all = candidates.ToList();
         if (maximum is not { } limit || all.Count == 0)
@@ -90,12 +110,15 @@ internal static class SyncCandidates
     }
 
     private static WalSender? SenderOf(List<WalSender> streaming, NodeName name) =>
-        streaming.FindLast(sender => string.Equals(sender.ApplicationName, name.Value, StringComparison.OrdinalIgnoreCase));
+        streaming.FindLast(sender =>
+            string.Equals(sender.ApplicationName, name.Value, StringComparison.OrdinalIgnoreCase)
+        );
 
-    private static Lsn ConfirmedBy(WalSender sender, SqlReading.Answered sql) => sql.SynchronousCommit switch
-    {
-        "remote_apply" => sender.Replayed,
-        "remote_write" => sender.Written,
-        _ => sender.Flushed,
-    };
+    private static Lsn ConfirmedBy(WalSender sender, SqlReading.Answered sql) =>
+        sql.SynchronousCommit switch
+        {
+            "remote_apply" => sender.Replayed,
+            "remote_write" => sender.Written,
+            _ => sender.Flushed,
+        };
 }

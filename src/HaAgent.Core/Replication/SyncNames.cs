@@ -38,16 +38,30 @@ public static partial class SyncNames
 
         var whole = Whole().Match(text);
         var needed = 1;
-        if (!whole.Success || (whole.Groups["needed"] is { Success: true, ValueSpan: var digits } && (!int.TryParse(digits, out needed) || needed == 0)))
+        if (
+            !whole.Success
+            || (
+                whole.Groups["needed"] is { Success: true, ValueSpan: var digits }
+                && (!int.TryParse(digits, out needed) || needed == 0)
+            )
+        )
         {
             return null;
         }
 
         var isQuorum = whole.Groups["method"].Value.Equals("any", StringComparison.OrdinalIgnoreCase);
-        var names = whole.Groups["name"].Captures.Select(name => Unquoted(name.Value)).Distinct(StringComparer.OrdinalIgnoreCase).ToList();
+        var names = whole
+            .Groups["name"]
+            .Captures.Select(name => Unquoted(name.Value))
+            .Distinct(StringComparer.OrdinalIgnoreCase)
+            .ToList();
         return names.Contains("*") // in quotes too
             ? new(0, [], isQuorum)
-            : new(needed, [.. names.Where(name => !name.Equals(Placeholder, StringComparison.OrdinalIgnoreCase))], isQuorum);
+            : new(
+                needed,
+                [.. names.Where(name => !name.Equals(Placeholder, StringComparison.OrdinalIgnoreCase))],
+                isQuorum
+            );
     }
 
     /// <param name="names">Those who are to confirm, in any order.</param>
@@ -70,7 +84,9 @@ public static partial class SyncNames
     }
 
     private static string Quoted(string name) =>
-        Plain().IsMatch(name) && !name.Equals("first", StringComparison.OrdinalIgnoreCase) && !name.Equals("any", StringComparison.OrdinalIgnoreCase)
+        Plain().IsMatch(name)
+        && !name.Equals("first", StringComparison.OrdinalIgnoreCase)
+        && !name.Equals("any", StringComparison.OrdinalIgnoreCase)
             ? name
             : "\"" + name.Replace("\"", "\"\"", StringComparison.Ordinal) + "\"";
 
@@ -80,6 +96,9 @@ public static partial class SyncNames
     [GeneratedRegex(@"^[A-Za-z_][A-Za-z_0-9$]*\z")]
     private static partial Regex Plain();
 
-    [GeneratedRegex(@"^\s*(?:(?:(?<method>any|first)\s+)?(?<needed>[0-9]+)\s*\(\s*" + List + @"\s*\)|" + List + @")\s*\z", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^\s*(?:(?:(?<method>any|first)\s+)?(?<needed>[0-9]+)\s*\(\s*" + List + @"\s*\)|" + List + @")\s*\z",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+    )]
     private static partial Regex Whole();
 }

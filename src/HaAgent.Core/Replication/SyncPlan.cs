@@ -25,14 +25,20 @@ public readonly record struct CommitRule(MemberSet Standbys, int Confirmations, 
 /// <param name="EachConfirms">Mode <c>on</c>: each listed standby has every commit. Else mode <c>quorum</c>.</param>
 /// <param name="IsStrict">Without a standby no commit ends.</param>
 public readonly record struct SyncSituation(
-    bool IsOurs, ElectionRule Election, CommitRule Commit, MemberSet Active, MemberSet Ready, int Wanted, bool EachConfirms, bool IsStrict);
+    bool IsOurs,
+    ElectionRule Election,
+    CommitRule Commit,
+    MemberSet Active,
+    MemberSet Ready,
+    int Wanted,
+    bool EachConfirms,
+    bool IsStrict
+);
 
 /// <summary>One change, to be carried out and seen before the next is planned.</summary>
 public abstract record SyncStep
 {
-    private SyncStep()
-    {
-    }
+    private SyncStep() { }
 
     /// <summary>Write <c>/sync</c>, with this node as its leader.</summary>
     public sealed record WriteElection(ElectionRule To) : SyncStep;
@@ -55,7 +61,13 @@ public static class SyncPlan
     /// </summary>
     /// <remarks><c>SyncRepGetSyncRecPtr</c> in PostgreSQL's <c>syncrep.c</c>: a process has its own names, and the others' places from the others.</remarks>
     public static CommitRule During(CommitRule from, CommitRule to) =>
-        from == to ? to : to with { Standbys = from.Standbys | to.Standbys, Confirmations = Math.Min(from.Confirmations, to.Confirmations) };
+        from == to
+            ? to
+            : to with
+            {
+                Standbys = from.Standbys | to.Standbys,
+                Confirmations = Math.Min(from.Confirmations, to.Confirmations),
+            };
 
     /// <summary>The weakest commit rule that is safe under an election rule: for a promotion, a start as primary, and strict mode without standbys.</summary>
     public static CommitRule Under(ElectionRule election, bool isQuorum) =>
@@ -77,7 +89,11 @@ public static class SyncPlan
         if (s.Active.IsEmpty && s.IsStrict)
         {
             // Without voters this is one confirmation by nobody: the placeholder.
-            var hold = new CommitRule(s.Election.Voters, Math.Max(1, s.Election.Voters.Count - s.Election.Quorum), !s.EachConfirms);
+            var hold = new CommitRule(
+                s.Election.Voters,
+                Math.Max(1, s.Election.Voters.Count - s.Election.Quorum),
+                !s.EachConfirms
+            );
             return hold == s.Commit ? null
                 : Overlap(s.Election, During(s.Commit, hold)) ? new SyncStep.SetCommit(hold)
                 : new SyncStep.WriteElection(ElectionRule.OnlyThisNode);
@@ -96,11 +112,15 @@ public static class SyncPlan
     }
 
     /// <summary>The members that have every commit made before <see cref="SyncSituation.Commit"/> came into force.</summary>
-    private static MemberSet Complete(in SyncSituation s) => s.Election.Quorum == 0 ? s.Election.Voters | s.Ready : s.Ready;
+    private static MemberSet Complete(in SyncSituation s) =>
+        s.Election.Quorum == 0 ? s.Election.Voters | s.Ready : s.Ready;
 
     private static ElectionRule OfComplete(in SyncSituation s, CommitRule during)
     {
-        var complete = new ElectionRule(s.Commit.Confirmations == s.Commit.Standbys.Count ? s.Active & Complete(s) & s.Commit.Standbys : default, 0);
+        var complete = new ElectionRule(
+            s.Commit.Confirmations == s.Commit.Standbys.Count ? s.Active & Complete(s) & s.Commit.Standbys : default,
+            0
+        );
         return Overlap(complete, during) ? complete : ElectionRule.OnlyThisNode;
     }
 
@@ -116,8 +136,14 @@ public static class SyncPlan
         for (var gone = s.Election.Voters - s.Active; ; gone -= gone.First)
         {
             // For the commits under the names in force, and for those before: either all but a quorum have them, or who elects now could elect before.
-            var later = Math.Max((voters | s.Commit.Standbys).Count - s.Commit.Confirmations, (voters | during.Standbys).Count - during.Confirmations);
-            var earlier = Math.Min((voters - Complete(s)).Count, s.Election.Quorum + (voters - s.Election.Voters).Count);
+            var later = Math.Max(
+                (voters | s.Commit.Standbys).Count - s.Commit.Confirmations,
+                (voters | during.Standbys).Count - during.Confirmations
+            );
+            var earlier = Math.Min(
+                (voters - Complete(s)).Count,
+                s.Election.Quorum + (voters - s.Election.Voters).Count
+            );
             var quorum = Math.Max(Math.Max(later, earlier), voters.Count - needed);
             if (quorum < voters.Count)
             {

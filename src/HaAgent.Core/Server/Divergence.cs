@@ -11,19 +11,28 @@ internal static class Divergence
     /// </summary>
     /// <param name="wroteOn">Of a standby: the timeline on which it last was primary; unknown if it has streamed since.</param>
     public static bool IsForkOfOneNumber(DivergenceFacts facts, Timeline wroteOn) =>
-        !facts.LeaderInRecovery && facts.LeaderTimeline.IsKnown && !(facts.IsSameTimeline ?? !WroteOnLeaders(facts, wroteOn));
+        !facts.LeaderInRecovery
+        && facts.LeaderTimeline.IsKnown
+        && !(facts.IsSameTimeline ?? !WroteOnLeaders(facts, wroteOn));
 
     /// <summary>
     /// No WAL is left that would tell. But the local server was primary on the very timeline on which another is primary now, and a promotion
     /// always begins a new one. One that is on a later timeline by now has begun that itself: pg_rewind knows what to do.
     /// </summary>
     private static bool WroteOnLeaders(DivergenceFacts facts, Timeline wroteOn) =>
-        facts.Unknown.Length == 0 && !(facts.Local.Timeline > facts.LeaderTimeline) && (facts.LocalInRecovery ? wroteOn : facts.Local.Timeline) == facts.LeaderTimeline;
+        facts.Unknown.Length == 0
+        && !(facts.Local.Timeline > facts.LeaderTimeline)
+        && (facts.LocalInRecovery ? wroteOn : facts.Local.Timeline) == facts.LeaderTimeline;
 
     /// <returns>True: it has, a rewind or a new copy is needed. False: it has not. Null: it cannot be told (S6).</returns>
     public static bool? Judge(DivergenceFacts facts)
     {
-        if (facts.Unknown.Length > 0 || facts.LeaderInRecovery || !facts.LeaderTimeline.IsKnown || !facts.Local.Timeline.IsKnown)
+        if (
+            facts.Unknown.Length > 0
+            || facts.LeaderInRecovery
+            || !facts.LeaderTimeline.IsKnown
+            || !facts.Local.Timeline.IsKnown
+        )
         {
             return null;
         }

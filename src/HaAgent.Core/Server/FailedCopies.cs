@@ -29,5 +29,6 @@ public readonly record struct FailedCopies(int Count, NodeName Leader, TimeSpan 
     }
 
     /// <summary>How long the next copy waits after the last failure: one <c>loop_wait</c> at least, and no longer when another member leads now.</summary>
-    public TimeSpan WaitUnder(NodeName leader, TimeSpan loopWait) => leader == Leader && Wait > loopWait ? Wait : loopWait;
+    public TimeSpan WaitUnder(NodeName leader, TimeSpan loopWait) =>
+        leader == Leader && Wait > loopWait ? Wait : loopWait;
 }

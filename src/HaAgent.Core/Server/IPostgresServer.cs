@@ -123,7 +123,12 @@ public interface IPostgresServer : IAsyncDisposable
 
     /// <summary>Asks the running primary about logical slots; and looks whether this server could use those that it does not have.</summary>
     /// <param name="own">The physical slot there through which WAL comes to this server.</param>
-    Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop);
+    Task<LeaderSlots> AskSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    );
 
     /// <summary>Fetches from the primary the WAL that the local copy of a logical slot needs and lacks.</summary>
     /// <remarks>The replica keeps running. One call takes at most a minute, and the next one continues.</remarks>
@@ -187,7 +192,12 @@ public sealed record CopyPlan(Upstream? Source, bool Plain = false, string Syste
 /// <param name="CommitNames">
 /// As primary: <c>synchronous_standby_names</c> from the first commit on, as for <see cref="IPostgresServer.SetCommitNamesAsync"/>. Null: as it was.
 /// </param>
-public sealed record StartPlan(bool AsPrimary, Upstream? Follow, FileIdentity Only = default, string? CommitNames = null);
+public sealed record StartPlan(
+    bool AsPrimary,
+    Upstream? Follow,
+    FileIdentity Only = default,
+    string? CommitNames = null
+);
 
 /// <param name="Follow">For a standby: whom to stream from; null: nobody. Not looked at on a primary.</param>
 /// <param name="Force">Rewrite and reload even when nothing differs (SIGHUP).</param>
@@ -196,7 +206,12 @@ public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, boo
 
 /// <param name="Reloaded">The server was told to reload.</param>
 /// <param name="PendingRestart">Parameters that need a restart, with old and new value.</param>
-public sealed record ApplyResult(bool Done, bool Reloaded, ImmutableArray<PendingParameter> PendingRestart, string Detail);
+public sealed record ApplyResult(
+    bool Done,
+    bool Reloaded,
+    ImmutableArray<PendingParameter> PendingRestart,
+    string Detail
+);
 
 public sealed record PendingParameter(string Name, string OldValue, string NewValue);
 
@@ -222,7 +237,8 @@ public sealed record ControlFacts(
     Lsn FinalPosition,
     WalPosition MinimumRecoveryEnd,
     Lsn EndOfCheckpoint,
-    bool ChecksumsOrHints);
+    bool ChecksumsOrHints
+);
 
 /// <summary>Material for the judgement whether the own history has left the leader's.</summary>
 public sealed record DivergenceFacts

@@ -12,9 +12,7 @@ public abstract record JobSpec
     public const string Restart = "restart";
     public const string Reinitialize = "reinitialize";
 
-    private JobSpec()
-    {
-    }
+    private JobSpec() { }
 
     /// <summary>As Patroni's tools know it: part of log lines and of refusals.</summary>
     public abstract string Label { get; }
@@ -22,8 +20,16 @@ public abstract record JobSpec
     /// <summary>
     /// It can be made again. What becomes writable is left to finish, and so is a rewind: half of either is worse than none.
     /// </summary>
-    public bool MayBeCut => this is BaseBackup or Compare or StartReplica or Bootstrap or PrePromote or CopySlots
-        or ReceiveRest or CheckPromotion;
+    public bool MayBeCut =>
+        this
+            is BaseBackup
+                or Compare
+                or StartReplica
+                or Bootstrap
+                or PrePromote
+                or CopySlots
+                or ReceiveRest
+                or CheckPromotion;
 
     /// <summary>It makes a server that accepts writes. In a standby cluster the runner of jobs refuses it, whatever was decided.</summary>
     public bool MakesWritable => this is Bootstrap or StartPrimary or Promote;
@@ -40,9 +46,16 @@ public abstract record JobSpec
     /// <param name="Asked">An operator asked for it.</param>
     /// <param name="Plain">By pg_basebackup, whatever is configured.</param>
     /// <param name="SystemIdentifier">Of the cluster that it must be a copy of; empty: not known.</param>
-    public sealed record BaseBackup(Upstream? Source, bool SourceLeads, bool Asked = false, bool Plain = false, string SystemIdentifier = "") : JobSpec
+    public sealed record BaseBackup(
+        Upstream? Source,
+        bool SourceLeads,
+        bool Asked = false,
+        bool Plain = false,
+        string SystemIdentifier = ""
+    ) : JobSpec
     {
-        public override string Label => Asked ? Reinitialize
+        public override string Label =>
+            Asked ? Reinitialize
             : Source is null ? "bootstrap (without leader)"
             : Source.Remote is not null ? "bootstrap_standby_leader"
             : $"bootstrap from {(SourceLeads ? "leader" : "replica")} '{Source.Name}'";
@@ -52,13 +65,19 @@ public abstract record JobSpec
     /// <param name="Directory">The data directory that this was decided for.</param>
     /// <param name="CommitNames"><c>synchronous_standby_names</c> from the first commit on; null: as it was, or the mode is off.</param>
     public sealed record StartPrimary(
-        Instant NotAfter, TimeSpan Timeout, string Why, FileIdentity Directory = default, string? CommitNames = null) : JobSpec
+        Instant NotAfter,
+        TimeSpan Timeout,
+        string Why,
+        FileIdentity Directory = default,
+        string? CommitNames = null
+    ) : JobSpec
     {
         public override string Label => Why;
     }
 
     /// <param name="Directory">As for <see cref="StartPrimary"/>: the server may be promoted for what it had before. The default: whatever lies there.</param>
-    public sealed record StartReplica(Upstream? Follow, TimeSpan Timeout, string Why, FileIdentity Directory = default) : JobSpec
+    public sealed record StartReplica(Upstream? Follow, TimeSpan Timeout, string Why, FileIdentity Directory = default)
+        : JobSpec
     {
         public override string Label => Why;
     }
@@ -93,10 +112,17 @@ public abstract record JobSpec
     /// <summary>Checkpoint, then an orderly stop, up to the moment when nothing more can be written.</summary>
     /// <param name="Limit">A stop that takes longer is ended at once; null: it takes as long as it takes.</param>
     public sealed record StopForHandOver(
-        NodeName Candidate, bool ForShutdown, bool Manual, Cluster.DcsVersion Request, TimeSpan? Limit = null)
-        : JobSpec
+        NodeName Candidate,
+        bool ForShutdown,
+        bool Manual,
+        Cluster.DcsVersion Request,
+        TimeSpan? Limit = null
+    ) : JobSpec
     {
-        public override string Label => ForShutdown ? "shutdown" : Manual ? "manual failover: demote" : "switchover: demote";
+        public override string Label =>
+            ForShutdown ? "shutdown"
+            : Manual ? "manual failover: demote"
+            : "switchover: demote";
     }
 
     /// <summary>An orderly stop of a server that is to be started again.</summary>
@@ -146,12 +172,13 @@ public abstract record JobSpec
     /// <param name="SystemIdentifier">Of the cluster whose primary that must be; empty: of what lies here.</param>
     public sealed record Discard(DiscardReason Reason, Upstream? Leader, string SystemIdentifier = "") : JobSpec
     {
-        public override string Label => Reason switch
-        {
-            DiscardReason.CreationFailed => "cleaning up an unfinished data directory",
-            DiscardReason.Requested => Reinitialize,
-            _ => "reinitializing due to diverged timelines",
-        };
+        public override string Label =>
+            Reason switch
+            {
+                DiscardReason.CreationFailed => "cleaning up an unfinished data directory",
+                DiscardReason.Requested => Reinitialize,
+                _ => "reinitializing due to diverged timelines",
+            };
     }
 }
 
@@ -168,9 +195,7 @@ public enum PermitKind
 /// <summary>How a job ended.</summary>
 public abstract record JobResult
 {
-    private JobResult()
-    {
-    }
+    private JobResult() { }
 
     public sealed record Done : JobResult;
 

@@ -67,11 +67,16 @@ public sealed record Lineage
     internal Lineage Streams((NodeName Leader, Timeline Number)? shared)
     {
         var isOpen = !IsProven || (shared is { } now && now != (Judged.Leader, Judged.Published));
-        return (isOpen ? Reopened() : this) with { WroteOn = default, MayHaveOwnRows = MayHaveOwnRows && shared is null };
+        return (isOpen ? Reopened() : this) with
+        {
+            WroteOn = default,
+            MayHaveOwnRows = MayHaveOwnRows && shared is null,
+        };
     }
 
     /// <summary>The server follows although it was taken for diverged: that is to be found out anew. Not with a twin timeline, which PostgreSQL does not notice.</summary>
-    internal Lineage Reopened() => State == RewindState.Needed || (State == RewindState.Failed && !HasTwin) ? InDoubt() : this;
+    internal Lineage Reopened() =>
+        State == RewindState.Needed || (State == RewindState.Failed && !HasTwin) ? InDoubt() : this;
 
     /// <summary>It does not get to stream although its leader runs.</summary>
     /// <param name="patience">After so long the history is looked at again, whatever the server says of itself.</param>
@@ -79,7 +84,12 @@ public sealed record Lineage
     {
         var since = NotStreamingSince ?? at;
         var isCheckDue = at - since >= patience && State is RewindState.Idle or RewindState.Done;
-        return this with { NotStreamingSince = isCheckDue ? at : since, StandsAt = replayed, State = isCheckDue ? RewindState.CheckDue : State };
+        return this with
+        {
+            NotStreamingSince = isCheckDue ? at : since,
+            StandsAt = replayed,
+            State = isCheckDue ? RewindState.CheckDue : State,
+        };
     }
 
     internal Lineage GotOn() => this with { NotStreamingSince = null, StandsAt = default };
@@ -103,15 +113,28 @@ public sealed record Lineage
 
     /// <summary>It was compared with the leader's, and could be judged.</summary>
     /// <param name="hasLeft">Null: both have a timeline of the same number, and each has begun its own.</param>
-    internal Lineage Compared(Comparison judged, bool? hasLeft) => hasLeft switch
-    {
-        null => this with { Judged = judged, State = RewindState.Failed, HasTwin = true },
-        true => this with { Judged = judged, State = RewindState.Needed },
-        false => this with { Judged = judged, State = RewindState.Idle, Shares = (judged.Leader, judged.Found), MayHaveOwnRows = false },
-    };
+    internal Lineage Compared(Comparison judged, bool? hasLeft) =>
+        hasLeft switch
+        {
+            null => this with { Judged = judged, State = RewindState.Failed, HasTwin = true },
+            true => this with { Judged = judged, State = RewindState.Needed },
+            false => this with
+            {
+                Judged = judged,
+                State = RewindState.Idle,
+                Shares = (judged.Leader, judged.Found),
+                MayHaveOwnRows = false,
+            },
+        };
 
     /// <summary>pg_rewind was run, or found nothing to do.</summary>
-    internal Lineage Rewound(bool isChanged) => this with { State = RewindState.Done, WroteOn = isChanged ? default : WroteOn, MayHaveOwnRows = false };
+    internal Lineage Rewound(bool isChanged) =>
+        this with
+        {
+            State = RewindState.Done,
+            WroteOn = isChanged ? default : WroteOn,
+            MayHaveOwnRows = false,
+        };
 }
 
 /// <param name="Found">The timeline that the leader itself told.</param>

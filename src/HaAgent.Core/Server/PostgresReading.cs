@@ -7,11 +7,14 @@ namespace HaAgent.Core.Server;
 
 /// <summary>What is known of the local PostgreSQL at one moment. Each part says itself what is not known.</summary>
 /// <param name="ServerVersion">Of the running server or else of the binary, e.g. 150018; 0 when unknown.</param>
-public sealed record PostgresReading(
-    DataDirectory Directory, ServerProcess Process, SqlReading Sql, int ServerVersion)
+public sealed record PostgresReading(DataDirectory Directory, ServerProcess Process, SqlReading Sql, int ServerVersion)
 {
-    public static readonly PostgresReading Nothing =
-        new(new DataDirectory.Unreadable("not looked at yet"), new ServerProcess.None(), new SqlReading.Unknown("not asked yet"), 0);
+    public static readonly PostgresReading Nothing = new(
+        new DataDirectory.Unreadable("not looked at yet"),
+        new ServerProcess.None(),
+        new SqlReading.Unknown("not asked yet"),
+        0
+    );
 
     /// <summary>How much is in the data directory while a copy is being made; null: none is, or nobody has looked yet.</summary>
     public ByteCount? Copied { get; init; }
@@ -25,9 +28,7 @@ public sealed record PostgresReading(
 /// <summary>What lies in the data directory.</summary>
 public abstract record DataDirectory
 {
-    private DataDirectory()
-    {
-    }
+    private DataDirectory() { }
 
     /// <summary>Missing, or no <c>global/pg_control</c> and at most hidden entries and <c>lost+found</c>.</summary>
     public sealed record Empty : DataDirectory;
@@ -52,7 +53,8 @@ public abstract record DataDirectory
         bool HasStandbySignal,
         bool HasBackupLabel,
         bool Unfinished,
-        FileIdentity Identity = default) : DataDirectory
+        FileIdentity Identity = default
+    ) : DataDirectory
     {
         /// <summary>A rewind was broken off in it: no server may be started from it.</summary>
         public bool Damaged { get; init; }
@@ -93,9 +95,7 @@ public enum ControlState
 /// <summary>The postmaster of the data directory.</summary>
 public abstract record ServerProcess
 {
-    private ServerProcess()
-    {
-    }
+    private ServerProcess() { }
 
     /// <param name="Since">When its end was seen, or when this agent first looked; null: it has not looked yet.</param>
     public sealed record None(Instant? Since = null) : ServerProcess;
@@ -110,9 +110,7 @@ public abstract record ServerProcess
 /// <summary>The dated answer of the probe query, or why there is none.</summary>
 public abstract record SqlReading
 {
-    private SqlReading()
-    {
-    }
+    private SqlReading() { }
 
     /// <summary>Not asked, no answer in time, or an error. Neither healthy nor dead (S6).</summary>
     public sealed record Unknown(string Detail) : SqlReading;
@@ -182,7 +180,15 @@ public abstract record SqlReading
 /// <param name="State"><c>streaming</c>, <c>catchup</c>, <c>backup</c>, ...</param>
 /// <param name="SyncState"><c>sync</c>, <c>quorum</c>, <c>potential</c> or <c>async</c>.</param>
 public sealed record WalSender(
-    int Pid, string User, string ApplicationName, string? ClientAddress, string State, string SyncState, int SyncPriority, Lsn Flushed)
+    int Pid,
+    string User,
+    string ApplicationName,
+    string? ClientAddress,
+    string State,
+    string SyncState,
+    int SyncPriority,
+    Lsn Flushed
+)
 {
     /// <summary>The replication slot that the connection holds; null if it holds none.</summary>
     public string? Slot { get; init; }
@@ -196,7 +202,16 @@ public sealed record WalSender(
 
 /// <summary>One replication slot of the local server. Positions unknown when null there.</summary>
 public sealed record SlotReading(
-    string Name, bool IsPhysical, bool Active, Lsn Restart, Lsn ConfirmedFlush, bool HasXmin, string? Database, string? Plugin, bool IsLost)
+    string Name,
+    bool IsPhysical,
+    bool Active,
+    Lsn Restart,
+    Lsn ConfirmedFlush,
+    bool HasXmin,
+    string? Database,
+    string? Plugin,
+    bool IsLost
+)
 {
     /// <summary>
     /// PostgreSQL itself keeps such a logical slot on standbys too (<c>failover</c>, since version 17), if it is told to. Nobody else touches it.
@@ -213,14 +228,20 @@ public sealed record SlotReading(
     public bool Is(PermanentSlot wanted)
     {
         ArgumentNullException.ThrowIfNull(wanted);
-        return Name == wanted.Name && IsPhysical == wanted.IsPhysical && Database == wanted.Database && Plugin == wanted.Plugin;
+        return Name == wanted.Name
+            && IsPhysical == wanted.IsPhysical
+            && Database == wanted.Database
+            && Plugin == wanted.Plugin;
     }
 
     /// <summary>This is the slot, or one of those, that the operator wants to keep.</summary>
     public bool Fits(KeptSlot kept)
     {
         ArgumentNullException.ThrowIfNull(kept);
-        return Fits(kept.Name, Name) && Fits(kept.Type, IsPhysical ? "physical" : "logical") && Fits(kept.Database, Database) && Fits(kept.Plugin, Plugin);
+        return Fits(kept.Name, Name)
+            && Fits(kept.Type, IsPhysical ? "physical" : "logical")
+            && Fits(kept.Database, Database)
+            && Fits(kept.Plugin, Plugin);
     }
 
     private static bool Fits(string? wanted, string? found) => wanted is null || wanted == found;

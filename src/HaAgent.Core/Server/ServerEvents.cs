@@ -7,7 +7,8 @@ namespace HaAgent.Core.Server;
 public sealed record AboutToBecomeWritable(JobSpec Job) : NodeEvent;
 
 /// <param name="Settings">In force at its end.</param>
-public sealed record JobEnded(JobSpec Job, JobResult Result, HaSettings Settings, Instant At, TimeSpan Took = default) : NodeEvent;
+public sealed record JobEnded(JobSpec Job, JobResult Result, HaSettings Settings, Instant At, TimeSpan Took = default)
+    : NodeEvent;
 
 /// <summary>A ladder that makes the server unable to write is under way.</summary>
 /// <param name="TookTooLongToStart">That is why: its start counts as failed.</param>
@@ -21,4 +22,9 @@ public sealed record FenceEnded(bool InSilence, bool MayKeepLease, Instant At) :
 public sealed record ConfigurationBegun : NodeEvent;
 
 /// <param name="Reloads">The last of the operator's reloads that the server has heard of, if it was reloaded.</param>
-public sealed record ConfigurationApplied(AppliedConfiguration Configuration, ApplyResult Result, long Reloads, Instant At) : NodeEvent;
+public sealed record ConfigurationApplied(
+    AppliedConfiguration Configuration,
+    ApplyResult Result,
+    long Reloads,
+    Instant At
+) : NodeEvent;

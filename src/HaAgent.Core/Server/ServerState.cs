@@ -79,35 +79,45 @@ public sealed record ServerState
     internal ServerState FoundRunning(bool mayBePromoting) => this with { MayBePromoting = mayBePromoting };
 
     /// <summary>It runs, from this directory.</summary>
-    internal ServerState Runs(int pid, FileIdentity directory) => Served.Pid == pid && Served.Directory.IsKnown
-        ? this
-        : this with
-        {
-            Served = (pid, directory),
-            IsDirectoryReplaced = false,
-            PendingRestart = Served.Pid == pid ? PendingRestart : [], // it has read everything
-        };
+    internal ServerState Runs(int pid, FileIdentity directory) =>
+        Served.Pid == pid && Served.Directory.IsKnown
+            ? this
+            : this with
+            {
+                Served = (pid, directory),
+                IsDirectoryReplaced = false,
+                PendingRestart = Served.Pid == pid ? PendingRestart : [], // it has read everything
+            };
 
     /// <summary>Nothing runs, and another directory lies where the server's was. Once: what is found out about it holds until it changes again.</summary>
-    internal ServerState Lost(FileIdentity nowThere, bool isOwnWork) => this with { Served = (0, nowThere), IsDirectoryReplaced = !isOwnWork };
+    internal ServerState Lost(FileIdentity nowThere, bool isOwnWork) =>
+        this with
+        {
+            Served = (0, nowThere),
+            IsDirectoryReplaced = !isOwnWork,
+        };
 
     /// <summary>No server runs.</summary>
-    internal ServerState WentDown(long reloads) => this with
-    {
-        Role = LocalRole.Unknown,
-        IsPromotionIssued = false,
-        MayBePromoting = false,
-        Applied = null,
-        ReloadsTold = reloads,
-        StartingSince = null,
-    };
+    internal ServerState WentDown(long reloads) =>
+        this with
+        {
+            Role = LocalRole.Unknown,
+            IsPromotionIssued = false,
+            MayBePromoting = false,
+            Applied = null,
+            ReloadsTold = reloads,
+            StartingSince = null,
+        };
 
     /// <summary>One that this agent had started as primary has ended. If it comes up and dies again and again it must not keep the lead for ever.</summary>
-    internal ServerState PrimaryEnded(Instant at, TimeSpan shortLife) => PrimaryStartedAt is not { } started ? this : this with
-    {
-        PrimaryStartedAt = null,
-        ShortLives = WasStoppedByAgent || at >= started + shortLife ? 0 : ShortLives + 1,
-    };
+    internal ServerState PrimaryEnded(Instant at, TimeSpan shortLife) =>
+        PrimaryStartedAt is not { } started
+            ? this
+            : this with
+            {
+                PrimaryStartedAt = null,
+                ShortLives = WasStoppedByAgent || at >= started + shortLife ? 0 : ShortLives + 1,
+            };
 
     /// <summary>It is up, and takes no connections yet.</summary>
     internal ServerState BeganToStart(Instant at) => this with { StartingSince = StartingSince ?? at };
@@ -115,31 +125,53 @@ public sealed record ServerState
     /// <summary>It answers.</summary>
     internal ServerState Answers(bool inRecovery)
     {
-        var answering = this with { HasAnswered = true, WasStoppedByAgent = false, StartFailed = null, StartingSince = null, FailedCopies = default };
-        return !inRecovery ? answering with { Role = LocalRole.Primary, IsPromotionIssued = false, MayBePromoting = false }
-
+        var answering = this with
+        {
+            HasAnswered = true,
+            WasStoppedByAgent = false,
+            StartFailed = null,
+            StartingSince = null,
+            FailedCopies = default,
+        };
+        return !inRecovery
+                ? answering with
+                {
+                    Role = LocalRole.Primary,
+                    IsPromotionIssued = false,
+                    MayBePromoting = false,
+                }
             // A promotion that was issued may take effect at any moment: until it is seen to have, count it as writable.
             : IsPromotionIssued ? answering
             : answering with { Role = LocalRole.Replica };
     }
 
     /// <summary>It is about to be promoted, or started as primary.</summary>
-    internal ServerState BecomesWritable(bool byPromotion) => this with { Role = LocalRole.Primary, IsPromotionIssued = byPromotion };
+    internal ServerState BecomesWritable(bool byPromotion) =>
+        this with
+        {
+            Role = LocalRole.Primary,
+            IsPromotionIssued = byPromotion,
+        };
 
     internal ServerState PromotionFailed() => this with { IsPromotionIssued = false };
 
     /// <summary>It comes up, or did.</summary>
-    internal ServerState Started(bool asPrimary, Instant at) => this with
-    {
-        StartFailed = null,
-        WasFencedInSilence = false,
-        WasStoppedByAgent = false,
-        Role = asPrimary ? LocalRole.Primary : LocalRole.Replica,
-        PrimaryStartedAt = asPrimary ? at : null,
-        ShortLives = asPrimary ? ShortLives : 0,
-    };
+    internal ServerState Started(bool asPrimary, Instant at) =>
+        this with
+        {
+            StartFailed = null,
+            WasFencedInSilence = false,
+            WasStoppedByAgent = false,
+            Role = asPrimary ? LocalRole.Primary : LocalRole.Replica,
+            PrimaryStartedAt = asPrimary ? at : null,
+            ShortLives = asPrimary ? ShortLives : 0,
+        };
 
-    internal ServerState DidNotStart(bool asPrimary, string detail, Instant at) => this with { StartFailed = new(at, asPrimary, detail) };
+    internal ServerState DidNotStart(bool asPrimary, string detail, Instant at) =>
+        this with
+        {
+            StartFailed = new(at, asPrimary, detail),
+        };
 
     /// <summary>Nothing that failed before holds up what comes now.</summary>
     internal ServerState MayTryAgain() => MayStartAgain().MayRepair();
@@ -150,11 +182,23 @@ public sealed record ServerState
     internal ServerState Stopped() => this with { WasStoppedByAgent = true };
 
     /// <summary>It was started on a copy of another's data.</summary>
-    internal ServerState StartedOnCopy() => this with { WasStoppedByAgent = false, Role = LocalRole.Replica, FailedCopies = default };
+    internal ServerState StartedOnCopy() =>
+        this with
+        {
+            WasStoppedByAgent = false,
+            Role = LocalRole.Replica,
+            FailedCopies = default,
+        };
 
     internal ServerState FenceBegun() => this with { IsBeingFenced = true };
 
-    internal ServerState FenceEnded(bool inSilence) => this with { IsBeingFenced = false, WasFencedInSilence = inSilence, WasStoppedByAgent = true };
+    internal ServerState FenceEnded(bool inSilence) =>
+        this with
+        {
+            IsBeingFenced = false,
+            WasFencedInSilence = inSilence,
+            WasStoppedByAgent = true,
+        };
 
     /// <summary>This node leads: a fence that came before is over and done with.</summary>
     internal ServerState Leads() => this with { WasFencedInSilence = false };
@@ -162,13 +206,20 @@ public sealed record ServerState
     internal ServerState RepairFailed(Instant at) => this with { RepairFailedAt = at };
 
     internal ServerState CopyFailed(Instant at, NodeName leader, TimeSpan took, TimeSpan loopWait) =>
-        RepairFailed(at) with { FailedCopies = FailedCopies.AndAnother(leader, took, loopWait) };
+        RepairFailed(at) with
+        {
+            FailedCopies = FailedCopies.AndAnother(leader, took, loopWait),
+        };
 
     /// <summary>The next attempt to repair or to copy may begin at once.</summary>
     internal ServerState MayRepair() => this with { RepairFailedAt = null };
 
     /// <summary>Its files may name what it is about to be told, however that ends.</summary>
-    internal ServerState ConfigurationBegun() => this with { Applied = Applied is { } applied ? applied with { IsDoubtful = true } : null };
+    internal ServerState ConfigurationBegun() =>
+        this with
+        {
+            Applied = Applied is { } applied ? applied with { IsDoubtful = true } : null,
+        };
 
     internal ServerState Configured(ConfigurationApplied applied)
     {
@@ -176,7 +227,10 @@ public sealed record ServerState
         return this with
         {
             Applied = result.Done ? configuration : Applied,
-            FollowsAnotherSince = result.Done && configuration.Follow is { } source && source != Applied?.Follow ? applied.At : FollowsAnotherSince,
+            FollowsAnotherSince =
+                result.Done && configuration.Follow is { } source && source != Applied?.Follow
+                    ? applied.At
+                    : FollowsAnotherSince,
             ReloadsTold = result.Reloaded ? applied.Reloads : ReloadsTold,
             PendingRestart = result.Done ? result.PendingRestart : PendingRestart,
         };

@@ -36,9 +36,10 @@ internal static class SourceLoss
     }
 
     /// <summary>The standby of the source with the most WAL, if it has more than the local server.</summary>
-    public static SourceHost? Ahead(SourceSurvey survey) => survey.Hosts
-        .Where(host => host.State == SourceHostState.Standby && host.Position > survey.Received)
-        .MaxBy(host => host.Position);
+    public static SourceHost? Ahead(SourceSurvey survey) =>
+        survey
+            .Hosts.Where(host => host.State == SourceHostState.Standby && host.Position > survey.Received)
+            .MaxBy(host => host.Position);
 
     public static SourceHost? First(SourceSurvey survey, SourceHostState state) =>
         survey.Hosts.FirstOrDefault(host => host.State == state);

@@ -38,8 +38,11 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             return settings;
         }
 
-        var guessed = (hasLastGood ? [] : Critical)
-            .Select(setting => new UnsupportedSetting($"the invalid {setting.Key}", "", EndangersCommits: true));
+        var guessed = (hasLastGood ? [] : Critical).Select(setting => new UnsupportedSetting(
+            $"the invalid {setting.Key}",
+            "",
+            EndangersCommits: true
+        ));
         return settings with
         {
             InvalidSettings = Invalid,
@@ -48,17 +51,28 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         };
     }
 
-    private static bool IsCritical(InvalidSetting setting) => !setting.IsBelowMinimum && setting.Path
-        is ["synchronous_mode" or "synchronous_mode_strict" or "synchronous_node_count" or "pause" or "failsafe_mode"]
-        or ["standby_cluster", ..] or ["postgresql"] or ["postgresql", "pre_promote"];
+    private static bool IsCritical(InvalidSetting setting) =>
+        !setting.IsBelowMinimum
+        && setting.Path
+            is [
+                    "synchronous_mode"
+                    or "synchronous_mode_strict"
+                    or "synchronous_node_count"
+                    or "pause"
+                    or "failsafe_mode",
+                ]
+                or ["standby_cluster", ..]
+                or ["postgresql"]
+                or ["postgresql", "pre_promote"];
 
     // Dropping a slot cannot be undone, so keep every slot that an invalid setting may refer to.
-    private static KeptSlot? SlotsMeantBy(InvalidSetting setting) => setting.Path switch
-    {
-        [var key] when key == "ignore_slots" || DynamicSchema.IsSlotSection(key) => KeptSlot.Any,
-        [var key, var name] when DynamicSchema.IsSlotSection(key) => new(name),
-        _ => null,
-    };
+    private static KeptSlot? SlotsMeantBy(InvalidSetting setting) =>
+        setting.Path switch
+        {
+            [var key] when key == "ignore_slots" || DynamicSchema.IsSlotSection(key) => KeptSlot.Any,
+            [var key, var name] when DynamicSchema.IsSlotSection(key) => new(name),
+            _ => null,
+        };
 
     private sealed class Checker(IParameterCatalog? catalog)
     {
@@ -71,7 +85,11 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         public List<InvalidSetting> Invalid { get; } = [];
 
         public JsonObject Repair(
-            JsonObject section, JsonObject? lastGood, Func<string, SettingRule> ruleOf, ImmutableArray<string> parent)
+            JsonObject section,
+            JsonObject? lastGood,
+            Func<string, SettingRule> ruleOf,
+            ImmutableArray<string> parent
+        )
         {
             var repaired = new JsonObject();
             foreach (var (name, value) in section)
@@ -91,16 +109,22 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             return repaired;
         }
 
-        private static JsonNode? Find(JsonObject? section, string name, bool ignoreCase) => ignoreCase
-            ? section?.LastOrDefault(pair => pair.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value
-            : section?[name];
+        private static JsonNode? Find(JsonObject? section, string name, bool ignoreCase) =>
+            ignoreCase
+                ? section?.LastOrDefault(pair => pair.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value
+                : section?[name];
 
         // It may have been accepted before the catalog was known.
         private bool IsStillGood(JsonNode value, SettingRule rule, ImmutableArray<string> path, out JsonNode? good) =>
             new Checker(catalog).TryAccept(value, null, rule, path, out good);
 
         private bool TryAccept(
-            JsonNode? value, JsonNode? previous, SettingRule rule, ImmutableArray<string> path, out JsonNode? accepted)
+            JsonNode? value,
+            JsonNode? previous,
+            SettingRule rule,
+            ImmutableArray<string> path,
+            out JsonNode? accepted
+        )
         {
             accepted = null;
             if (Check(value, rule, path) is { } invalid)
@@ -160,20 +184,23 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             return new(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
         }
 
-        private static string Describe(JsonNode value, bool showsValue) => value switch
-        {
-            JsonObject => "(a mapping)",
-            JsonArray => "(a list)",
-            _ when showsValue => InvalidSetting.Printable(ValueParsers.Text(value) ?? ""),
-            _ => "(hidden)",
-        };
+        private static string Describe(JsonNode value, bool showsValue) =>
+            value switch
+            {
+                JsonObject => "(a mapping)",
+                JsonArray => "(a list)",
+                _ when showsValue => InvalidSetting.Printable(ValueParsers.Text(value) ?? ""),
+                _ => "(hidden)",
+            };
 
-        private static bool IsClean(JsonNode? value, int depth) => depth >= 0 && value switch
-        {
-            JsonObject mapping => mapping.All(pair => IsCleanText(pair.Key) && IsClean(pair.Value, depth - 1)),
-            JsonArray list => list.All(item => IsClean(item, depth - 1)),
-            _ => IsCleanText(ValueParsers.Text(value) ?? ""),
-        };
+        private static bool IsClean(JsonNode? value, int depth) =>
+            depth >= 0
+            && value switch
+            {
+                JsonObject mapping => mapping.All(pair => IsCleanText(pair.Key) && IsClean(pair.Value, depth - 1)),
+                JsonArray list => list.All(item => IsClean(item, depth - 1)),
+                _ => IsCleanText(ValueParsers.Text(value) ?? ""),
+            };
 
         private static bool IsCleanText(string text) =>
             !text.EnumerateRunes().Any(rune => rune.Value == 0 || rune == Rune.ReplacementChar);

@@ -17,11 +17,16 @@ public static partial class CommandSettings
     private static readonly string[] HarmlessExtensions = ["auto_explain", "pg_stat_statements", "pgaudit"];
 
     private static readonly string[] KnownOutputPlugins =
-        ["pgoutput", "test_decoding", "wal2json", "decoderbufs", "pglogical_output"];
+    [
+        "pgoutput",
+        "test_decoding",
+        "wal2json",
+        "decoderbufs",
+        "pglogical_output",
+    ];
 
     /// <param name="document">The dynamic configuration; null: there is none.</param>
-    public static IEnumerable<CommandSetting> In(JsonObject? document) =>
-        document is null ? [] : Find(document, []);
+    public static IEnumerable<CommandSetting> In(JsonObject? document) => document is null ? [] : Find(document, []);
 
     /// <summary>The command settings that were added, changed or removed.</summary>
     /// <remarks>Removing all of <c>standby_cluster</c> does not count: that is <c>promote-cluster</c>.</remarks>
@@ -59,8 +64,10 @@ public static partial class CommandSettings
     }
 
     /// <summary>Parameter names ignore case, so <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>.</summary>
-    private static int Spellings(CommandSetting setting, JsonObject? document) => (setting.SectionIn(document) ?? [])
-        .Count(pair => pair.Key.Equals(setting.Path[^1], StringComparison.OrdinalIgnoreCase));
+    private static int Spellings(CommandSetting setting, JsonObject? document) =>
+        (setting.SectionIn(document) ?? []).Count(pair =>
+            pair.Key.Equals(setting.Path[^1], StringComparison.OrdinalIgnoreCase)
+        );
 
     private static IEnumerable<CommandSetting> Find(JsonObject section, ImmutableArray<string> sectionPath)
     {
@@ -81,28 +88,36 @@ public static partial class CommandSettings
         }
     }
 
-    private static bool IsCheckedByKey(ImmutableArray<string> path) => path switch
-    {
-        ["postgresql" or StandbySection] => true,
-        ["postgresql", var key] => key is "callbacks" or "recovery_conf" || IsParameterSection(key),
-        [_] or [_, _] => IsSlotSection(path[0]),
-        _ => false,
-    };
+    private static bool IsCheckedByKey(ImmutableArray<string> path) =>
+        path switch
+        {
+            ["postgresql" or StandbySection] => true,
+            ["postgresql", var key] => key is "callbacks" or "recovery_conf" || IsParameterSection(key),
+            [_] or [_, _] => IsSlotSection(path[0]),
+            _ => false,
+        };
 
-    private static bool IsHarmless(ImmutableArray<string> path, JsonNode value) => path switch
-    {
-        ["postgresql" or StandbySection] => !Truthy.Is(value),
-        ["postgresql", var key] => IsHarmlessSwitch(key) && value is JsonValue,
-        ["postgresql", var section, var name] when IsParameterSection(section) => IsHarmlessParameter(name, value),
-        ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInert(value),
-        [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInert(value),
-        ["postgresql" or StandbySection, ..] => false,
-        _ => !IsSlotPlugin(path) || KnownOutputPlugins.Contains(ValueParsers.Text(value)),
-    };
+    private static bool IsHarmless(ImmutableArray<string> path, JsonNode value) =>
+        path switch
+        {
+            ["postgresql" or StandbySection] => !Truthy.Is(value),
+            ["postgresql", var key] => IsHarmlessSwitch(key) && value is JsonValue,
+            ["postgresql", var section, var name] when IsParameterSection(section) => IsHarmlessParameter(name, value),
+            ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInert(value),
+            [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInert(value),
+            ["postgresql" or StandbySection, ..] => false,
+            _ => !IsSlotPlugin(path) || KnownOutputPlugins.Contains(ValueParsers.Text(value)),
+        };
 
     private static bool IsHarmlessSwitch(string key) =>
-        key is "use_slots" or "use_pg_rewind" or "use_unix_socket" or "use_unix_socket_repl" or "pg_ctl_timeout"
-            or "remove_data_directory_on_rewind_failure" or "remove_data_directory_on_diverged_timelines";
+        key
+            is "use_slots"
+                or "use_pg_rewind"
+                or "use_unix_socket"
+                or "use_unix_socket_repl"
+                or "pg_ctl_timeout"
+                or "remove_data_directory_on_rewind_failure"
+                or "remove_data_directory_on_diverged_timelines";
 
     private static bool IsHarmlessParameter(string name, JsonNode value)
     {
@@ -135,7 +150,8 @@ public static partial class CommandSettings
 
     [GeneratedRegex(
         @"\A(include|unix_socket_)|(command|library|libraries|provider|conninfo|path|file|filename|dir|directory)\z",
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+    )]
     private static partial Regex CodeOrPathParameter();
 
     [GeneratedRegex(@"\A-?[0-9]+(\.[0-9]+)? ?[A-Za-z]{0,3}\z")]

@@ -17,9 +17,7 @@ public sealed class ConfigurationException : Exception
 
     /// <summary>For errors whose text is contract.</summary>
     public ConfigurationException(string text)
-        : base(text)
-    {
-    }
+        : base(text) { }
 
     private ConfigurationException(string setting, string? value, string text, bool _)
         : base(text)
@@ -32,7 +30,8 @@ public sealed class ConfigurationException : Exception
     public string? Value { get; }
 
     /// <summary>For errors whose text is contract and whose setting is known.</summary>
-    public static ConfigurationException WithText(string setting, string? value, string text) => new(setting, value, text, true);
+    public static ConfigurationException WithText(string setting, string? value, string text) =>
+        new(setting, value, text, true);
 
     /// <summary>
     /// A value for a message: on one line, cut after 300 characters, and without the <c>user:password</c> of an address

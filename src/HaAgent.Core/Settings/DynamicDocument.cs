@@ -71,7 +71,8 @@ public static partial class DynamicDocument
         LongExponent().IsMatch(number) || !double.IsFinite(double.Parse(number, CultureInfo.InvariantCulture));
 
     [GeneratedRegex(
-        @"\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|(?<lone>\\u[dD][89a-fA-F][0-9a-fA-F]{2})|\\.")]
+        @"\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2}|(?<lone>\\u[dD][89a-fA-F][0-9a-fA-F]{2})|\\."
+    )]
     private static partial Regex Escape();
 
     [GeneratedRegex("[eE][-+]?[0-9]{4}")]

@@ -16,19 +16,39 @@ public static class EffectivePostgresql
     /// <summary>Settings that every member must agree on: only the dynamic configuration may give them.</summary>
     public static readonly FrozenSet<string> ControlledParameters = new[]
     {
-        "listen_addresses", "port", "cluster_name", "wal_level", "hot_standby", "max_connections", "max_wal_senders",
-        "max_replication_slots", "max_prepared_transactions", "max_locks_per_transaction", "max_worker_processes",
-        "track_commit_timestamp", "wal_log_hints", "wal_keep_segments", "wal_keep_size",
+        "listen_addresses",
+        "port",
+        "cluster_name",
+        "wal_level",
+        "hot_standby",
+        "max_connections",
+        "max_wal_senders",
+        "max_replication_slots",
+        "max_prepared_transactions",
+        "max_locks_per_transaction",
+        "max_worker_processes",
+        "track_commit_timestamp",
+        "wal_log_hints",
+        "wal_keep_segments",
+        "wal_keep_size",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
     private static readonly FrozenSet<string> LocalOnly = new[]
     {
-        "connect_address", "proxy_address", "listen", "config_dir", "data_dir", "pgpass", "authentication",
+        "connect_address",
+        "proxy_address",
+        "listen",
+        "config_dir",
+        "data_dir",
+        "pgpass",
+        "authentication",
     }.ToFrozenSet();
 
     private static readonly FrozenSet<string> NeverConfigurable = new[]
     {
-        "listen_addresses", "port", "cluster_name",
+        "listen_addresses",
+        "port",
+        "cluster_name",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
     /// <param name="dynamic">The whole dynamic configuration.</param>

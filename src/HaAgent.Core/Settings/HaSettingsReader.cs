@@ -46,19 +46,26 @@ public static class HaSettingsReader
             RetryTimeout = timing.Peers.RetryTimeout,
             Short = timing.Short,
             MaximumLagOnFailover = new ByteCount(
-                ValueParsers.Integer(document["maximum_lag_on_failover"]) ?? defaults.MaximumLagOnFailover.Value),
+                ValueParsers.Integer(document["maximum_lag_on_failover"]) ?? defaults.MaximumLagOnFailover.Value
+            ),
             PrimaryStartTimeout = Seconds(
-                Either(document, "primary_start_timeout", "master_start_timeout"), defaults.PrimaryStartTimeout),
+                Either(document, "primary_start_timeout", "master_start_timeout"),
+                defaults.PrimaryStartTimeout
+            ),
             PrimaryStopTimeout = Seconds(
-                Either(document, "primary_stop_timeout", "master_stop_timeout"), defaults.PrimaryStopTimeout),
+                Either(document, "primary_stop_timeout", "master_stop_timeout"),
+                defaults.PrimaryStopTimeout
+            ),
             Standby = standby,
             Sync = SyncSettings.Read(document),
             Failsafe = standby is null && Flag(document["failsafe_mode"]),
-            PrimaryRaceBackoff = standby is null ? Seconds(document["primary_race_backoff"], TimeSpan.Zero) : TimeSpan.Zero,
+            PrimaryRaceBackoff = standby is null
+                ? Seconds(document["primary_race_backoff"], TimeSpan.Zero)
+                : TimeSpan.Zero,
             CheckTimeline = standby is null && Flag(document["check_timeline"]),
             Pause = Flag(document["pause"]),
-            MaxTimelinesHistory = (int)Math.Clamp(
-                ValueParsers.Integer(document["max_timelines_history"]) ?? 0, 0, int.MaxValue),
+            MaxTimelinesHistory = (int)
+                Math.Clamp(ValueParsers.Integer(document["max_timelines_history"]) ?? 0, 0, int.MaxValue),
             MemberSlotsTtl = Seconds(document["member_slots_ttl"], defaults.MemberSlotsTtl, unit: "s"),
             UseSlots = shared?.ContainsKey("use_slots") != true || Flag(shared["use_slots"]),
             PermanentSlots = permanent,
@@ -66,7 +73,9 @@ public static class HaSettingsReader
             UsePgRewind = Flag(postgresql["use_pg_rewind"]),
             RemoveDataDirectoryOnRewindFailure = Flag(postgresql["remove_data_directory_on_rewind_failure"]),
             RemoveDataDirectoryOnDivergedTimelines = Flag(postgresql["remove_data_directory_on_diverged_timelines"]),
-            CopiesWithoutLeader = ReplicaMethod.Read(postgresql, _ => { }, StandbyCluster.In(document)).Any(method => method.NeedsNoSource), // the server's side tells of mistakes
+            CopiesWithoutLeader = ReplicaMethod
+                .Read(postgresql, _ => { }, StandbyCluster.In(document))
+                .Any(method => method.NeedsNoSource), // the server's side tells of mistakes
             PgCtlTimeout = Seconds(postgresql["pg_ctl_timeout"], defaults.PgCtlTimeout, unit: "s"),
             Commands = commands,
             ScriptTimeout = scriptTimeout,
@@ -77,16 +86,18 @@ public static class HaSettingsReader
         return new HaSettingsReading.Accepted(settings, notices.ToImmutable());
     }
 
-    private static TimeSpan ScriptTimeout(JsonObject? own) => own?["script_timeout"] switch
-    {
-        null => HaSettings.Default.ScriptTimeout,
-        var given => ValueParsers.Integer(given, "s") is > 0 and <= DynamicSchema.LongestTimeout and var seconds
-            ? TimeSpan.FromSeconds(seconds)
-            : throw new ConfigurationException(
-                "haagent.script_timeout",
-                TextualForm.Of(given),
-                $"must be a number of seconds above 0. The maximum is {DynamicSchema.LongestTimeout}."),
-    };
+    private static TimeSpan ScriptTimeout(JsonObject? own) =>
+        own?["script_timeout"] switch
+        {
+            null => HaSettings.Default.ScriptTimeout,
+            var given => ValueParsers.Integer(given, "s") is > 0 and <= DynamicSchema.LongestTimeout and var seconds
+                ? TimeSpan.FromSeconds(seconds)
+                : throw new ConfigurationException(
+                    "haagent.script_timeout",
+                    TextualForm.Of(given),
+                    $"must be a number of seconds above 0. The maximum is {DynamicSchema.LongestTimeout}."
+                ),
+        };
 
     /// <summary>Every form of the bool parser; anything else counts as false.</summary>
     private static bool Flag(JsonNode? node) => ValueParsers.Bool(node) ?? false;

@@ -13,9 +13,7 @@ public sealed record LocalSettings(JsonObject? Postgresql, JsonObject? Tags, boo
 /// <summary>What came of reading a dynamic configuration.</summary>
 public abstract record HaSettingsReading
 {
-    private HaSettingsReading()
-    {
-    }
+    private HaSettingsReading() { }
 
     /// <param name="Settings">Effective values.</param>
     /// <param name="Notices">Adjustments, for the log: one sentence each, the same for the same document.</param>

@@ -31,7 +31,8 @@ internal static class Ipv6Text
         var groups = text.Split(':');
         var dotted = groups[^1].Contains('.', StringComparison.Ordinal);
         var hexadecimal = dotted ? groups[..^1] : groups;
-        var wellFormed = hexadecimal.All(group => group.Length is >= 1 and <= 4 && group.All(char.IsAsciiHexDigit))
+        var wellFormed =
+            hexadecimal.All(group => group.Length is >= 1 and <= 4 && group.All(char.IsAsciiHexDigit))
             && (!dotted || IsDotted(groups[^1]));
         return wellFormed ? hexadecimal.Length + (dotted ? 2 : 0) : null;
     }

@@ -15,6 +15,9 @@ public static class IsoTime
     {
         var hasMicroseconds = at.Ticks % TimeSpan.TicksPerSecond / 10 != 0;
         var format = hasMicroseconds ? "yyyy-MM-dd'{0}'HH:mm:ss.ffffffzzz" : "yyyy-MM-dd'{0}'HH:mm:sszzz";
-        return at.ToString(format.Replace("{0}", separator.ToString(), StringComparison.Ordinal), CultureInfo.InvariantCulture);
+        return at.ToString(
+            format.Replace("{0}", separator.ToString(), StringComparison.Ordinal),
+            CultureInfo.InvariantCulture
+        );
     }
 }

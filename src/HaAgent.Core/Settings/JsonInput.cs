@@ -29,7 +29,8 @@ public static class JsonInput
         ReadOnlySpan<byte> utf8,
         out JsonElement root,
         [NotNullWhen(false)] out string? problem,
-        bool allowDuplicates = false)
+        bool allowDuplicates = false
+    )
     {
         root = default;
         if (!Utf8.IsValid(utf8))
@@ -54,7 +55,11 @@ public static class JsonInput
 
     /// <inheritdoc cref="TryParse(ReadOnlySpan{byte}, out JsonElement, out string?, bool)"/>
     public static bool TryParse(
-        string text, out JsonElement root, [NotNullWhen(false)] out string? problem, bool allowDuplicates = false)
+        string text,
+        out JsonElement root,
+        [NotNullWhen(false)] out string? problem,
+        bool allowDuplicates = false
+    )
     {
         try
         {
@@ -103,7 +108,8 @@ public static class JsonInput
             return element.ValueKind switch
             {
                 JsonValueKind.Object => CheckObject(element, path, allowDuplicates),
-                JsonValueKind.Array => element.EnumerateArray()
+                JsonValueKind.Array => element
+                    .EnumerateArray()
                     .Select(item => Check(item, path, allowDuplicates))
                     .FirstOrDefault(problem => problem is not null),
                 JsonValueKind.String when HasNul(element.GetString()) => $"{Describe(path)} holds a NUL character",

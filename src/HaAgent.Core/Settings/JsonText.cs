@@ -56,7 +56,11 @@ public static class JsonText
     }
 
     private static void AppendObject(
-        StringBuilder output, JsonObject members, string itemSeparator, string nameSeparator)
+        StringBuilder output,
+        JsonObject members,
+        string itemSeparator,
+        string nameSeparator
+    )
     {
         output.Append('{');
         var first = true;

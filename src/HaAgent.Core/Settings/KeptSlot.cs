@@ -18,9 +18,11 @@ public sealed record KeptSlot(string? Name, string? Type = null, string? Databas
             : [Any];
     }
 
-    private static KeptSlot Described(JsonNode? entry) => entry is JsonObject given
-        ? new(Text(given, "name"), Text(given, "type"), Text(given, "database"), Text(given, "plugin"))
-        : Any;
+    private static KeptSlot Described(JsonNode? entry) =>
+        entry is JsonObject given
+            ? new(Text(given, "name"), Text(given, "type"), Text(given, "database"), Text(given, "plugin"))
+            : Any;
 
-    private static string? Text(JsonObject entry, string name) => ValueParsers.Text(entry[name]) is { Length: > 0 } text ? text : null;
+    private static string? Text(JsonObject entry, string name) =>
+        ValueParsers.Text(entry[name]) is { Length: > 0 } text ? text : null;
 }

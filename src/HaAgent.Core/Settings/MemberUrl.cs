@@ -8,8 +8,10 @@ public static class MemberUrl
     /// <summary>Whether a <c>conn_url</c> may be written to <c>primary_conninfo</c> and the password file.</summary>
     public static bool IsSafeConnUrl(string url)
     {
-        if (url is not { Length: <= MaxLength }
-            || url.Split('/') is not ["postgres:" or "postgresql:", "", var host, ..])
+        if (
+            url is not { Length: <= MaxLength }
+            || url.Split('/') is not ["postgres:" or "postgresql:", "", var host, ..]
+        )
         {
             return false;
         }

@@ -27,7 +27,10 @@ internal static class NumberText
         long value;
         if (IsHexadecimal(number))
         {
-            if (!long.TryParse(digits[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value) || value < 0)
+            if (
+                !long.TryParse(digits[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value)
+                || value < 0
+            )
             {
                 return null;
             }
@@ -57,8 +60,11 @@ internal static class NumberText
     {
         var looksWhole = number.AsSpan(SignLength(number)).IndexOfAnyExceptInRange('0', '9') < 0;
         var octalLike = looksWhole && number.Length > SignLength(number) + 1 && number[SignLength(number)] == '0';
-        return !octalLike && !IsHexadecimal(number)
-            && double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && double.IsFinite(value)
+        return
+            !octalLike
+            && !IsHexadecimal(number)
+            && double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
+            && double.IsFinite(value)
             ? value
             : null;
     }

@@ -41,19 +41,40 @@ public sealed record OperatorCommands
         foreach (var kind in Enum.GetValues<CallbackKind>())
         {
             var isOwn = local?.ContainsKey("callbacks") == true;
-            if (Words(postgresql["callbacks"] as JsonObject, Callback.Name(kind), "postgresql.callbacks.", isOwn, notices) is { IsEmpty: false } words)
+            if (
+                Words(
+                    postgresql["callbacks"] as JsonObject,
+                    Callback.Name(kind),
+                    "postgresql.callbacks.",
+                    isOwn,
+                    notices
+                ) is
+                { IsEmpty: false } words
+            )
             {
                 callbacks = callbacks.Add(kind, words);
             }
         }
 
-        var prePromote = Words(postgresql, "pre_promote", "postgresql.", local?.ContainsKey("pre_promote") == true, notices);
+        var prePromote = Words(
+            postgresql,
+            "pre_promote",
+            "postgresql.",
+            local?.ContainsKey("pre_promote") == true,
+            notices
+        );
         return None with
         {
             Callbacks = callbacks,
             PrePromote = prePromote ?? [],
             CannotAskBeforePromotion = prePromote is null,
-            BeforeStop = Words(postgresql, "before_stop", "postgresql.", local?.ContainsKey("before_stop") == true, notices) ?? [],
+            BeforeStop = Words(
+                postgresql,
+                "before_stop",
+                "postgresql.",
+                local?.ContainsKey("before_stop") == true,
+                notices
+            ) ?? [],
         };
     }
 
@@ -63,7 +84,8 @@ public sealed record OperatorCommands
     public static IEnumerable<string> Mistakes(JsonObject postgresql, string path, Func<string, bool> isProgram)
     {
         var callbacks = postgresql["callbacks"] as JsonObject;
-        return Enum.GetValues<CallbackKind>().Select(kind => Mistake(callbacks, Callback.Name(kind), path + "callbacks.", isProgram))
+        return Enum.GetValues<CallbackKind>()
+            .Select(kind => Mistake(callbacks, Callback.Name(kind), path + "callbacks.", isProgram))
             .Append(Mistake(postgresql, "pre_promote", path, isProgram))
             .Append(Mistake(postgresql, "before_stop", path, isProgram))
             .OfType<string>();
@@ -84,7 +106,13 @@ public sealed record OperatorCommands
     }
 
     /// <returns>Null: it is the stored document's, and cannot be run.</returns>
-    private static ImmutableArray<string>? Words(JsonObject? section, string name, string path, bool isOwn, ICollection<string> notices)
+    private static ImmutableArray<string>? Words(
+        JsonObject? section,
+        string name,
+        string path,
+        bool isOwn,
+        ICollection<string> notices
+    )
     {
         try
         {
@@ -92,7 +120,9 @@ public sealed record OperatorCommands
         }
         catch (ConfigurationException mistake) when (!isOwn)
         {
-            notices.Add($"{mistake.Message} It is not run until that is mended in the cluster's configuration (haagentctl edit-config).");
+            notices.Add(
+                $"{mistake.Message} It is not run until that is mended in the cluster's configuration (haagentctl edit-config)."
+            );
             return null;
         }
     }
@@ -106,7 +136,11 @@ public sealed record OperatorCommands
 
         if (ValueParsers.Text(section?[name]) is not { } text)
         {
-            throw new ConfigurationException(path + name, Hidden, "must be one line of text: a program and its arguments.");
+            throw new ConfigurationException(
+                path + name,
+                Hidden,
+                "must be one line of text: a program and its arguments."
+            );
         }
 
         try

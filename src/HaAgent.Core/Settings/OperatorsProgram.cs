@@ -14,28 +14,45 @@ public sealed record OperatorsProgram(ImmutableArray<string> Command, ImmutableA
     /// <param name="own">Keys that are the agent's to read, and no options.</param>
     /// <param name="path">Of the section, for a complaint.</param>
     /// <exception cref="ConfigurationException">The command cannot be split into words.</exception>
-    internal static OperatorsProgram Read(JsonObject? section, string otherwise, IReadOnlyCollection<string> own, string path)
+    internal static OperatorsProgram Read(
+        JsonObject? section,
+        string otherwise,
+        IReadOnlyCollection<string> own,
+        string path
+    )
     {
         var text = Truthy.Is(section?["command"]) ? ValueParsers.Text(section!["command"]) ?? "" : otherwise;
         try
         {
             return ShellWords.Split(text) is [{ Length: > 0 }, ..] words
-                ? new([.. words], [.. (section ?? []).Where(pair => pair.Key != "command" && !own.Contains(pair.Key)).Select(pair => $"--{pair.Key}={Value(pair.Value)}")])
+                ? new(
+                    [.. words],
+                    [
+                        .. (section ?? [])
+                            .Where(pair => pair.Key != "command" && !own.Contains(pair.Key))
+                            .Select(pair => $"--{pair.Key}={Value(pair.Value)}"),
+                    ]
+                )
                 : throw new FormatException("the program has no name");
         }
         catch (FormatException e)
         {
             // The command itself may hold a secret.
-            throw new ConfigurationException(path + ".command", "(a command)", $"cannot be split into words: {e.Message}.");
+            throw new ConfigurationException(
+                path + ".command",
+                "(a command)",
+                $"cannot be split into words: {e.Message}."
+            );
         }
     }
 
     /// <summary>As Patroni writes a value of YAML, because the programs were written for it.</summary>
-    private static string Value(JsonNode? node) => node?.GetValueKind() switch
-    {
-        null => "None",
-        JsonValueKind.True => "True",
-        JsonValueKind.False => "False",
-        _ => ValueParsers.Text(node) ?? node.ToJsonString(),
-    };
+    private static string Value(JsonNode? node) =>
+        node?.GetValueKind() switch
+        {
+            null => "None",
+            JsonValueKind.True => "True",
+            JsonValueKind.False => "False",
+            _ => ValueParsers.Text(node) ?? node.ToJsonString(),
+        };
 }

@@ -17,7 +17,11 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     /// <param name="document">The dynamic configuration.</param>
     /// <param name="kept">Gets what is named there and cannot be made: if it exists, it is not dropped either.</param>
     /// <param name="notices">Gets what the operator has to mend.</param>
-    public static ImmutableArray<PermanentSlot> Read(JsonObject document, ICollection<KeptSlot> kept, ICollection<string> notices)
+    public static ImmutableArray<PermanentSlot> Read(
+        JsonObject document,
+        ICollection<KeptSlot> kept,
+        ICollection<string> notices
+    )
     {
         ArgumentNullException.ThrowIfNull(document);
         ArgumentNullException.ThrowIfNull(kept);
@@ -31,7 +35,9 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
         if (document[setting] is not JsonObject entries)
         {
             kept.Add(KeptSlot.Any);
-            notices.Add($"{setting} is not a map from names of slots to what they are: no slot is made for it, and none is dropped");
+            notices.Add(
+                $"{setting} is not a map from names of slots to what they are: no slot is made for it, and none is dropped"
+            );
             return [];
         }
 
@@ -41,7 +47,9 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
         {
             if (!ValidName().IsMatch(name))
             {
-                notices.Add($"Invalid permanent replication slot name '{name}'. Slot name may only contain lower case letters, numbers, and the underscore chars");
+                notices.Add(
+                    $"Invalid permanent replication slot name '{name}'. Slot name may only contain lower case letters, numbers, and the underscore chars"
+                );
             }
             else if (Read(name, value) is not { } slot)
             {
@@ -63,7 +71,8 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
 
     /// <summary>Some logical slot is to be on all members that may lead.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    public static bool IsAnyLogical(JsonObject document) => StandbyCluster.In(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);
+    public static bool IsAnyLogical(JsonObject document) =>
+        StandbyCluster.In(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);
 
     /// <summary>Whether PostgreSQL accepts this as the name of a replication slot.</summary>
     public static bool IsValidName(string name) => ValidName().IsMatch(name);
@@ -94,7 +103,8 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     private static bool IsForOtherClusters(JsonNode? value, bool isStandby) =>
         value is JsonObject given && Text(given, "cluster_type") == (isStandby ? "primary" : "standby");
 
-    private static string? Text(JsonObject entry, string name) => ValueParsers.Text(entry[name]) is { Length: > 0 } text ? text : null;
+    private static string? Text(JsonObject entry, string name) =>
+        ValueParsers.Text(entry[name]) is { Length: > 0 } text ? text : null;
 
     [GeneratedRegex(@"^[a-z0-9_]{1,63}\z")]
     private static partial Regex ValidName();

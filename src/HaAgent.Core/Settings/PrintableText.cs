@@ -44,9 +44,10 @@ public static class PrintableText
         var output = new StringBuilder(text.Length + 16);
         for (var i = 0; i < text.Length; i++)
         {
-            _ = NeedsEscape(text, i) && !keep.AsSpan().Contains(text[i])
-                ? output.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[i]:x4}")
-                : output.Append(text[i]);
+            _ =
+                NeedsEscape(text, i) && !keep.AsSpan().Contains(text[i])
+                    ? output.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[i]:x4}")
+                    : output.Append(text[i]);
         }
 
         return output.ToString();
@@ -59,12 +60,13 @@ public static class PrintableText
         return text.Length <= ExcerptLength ? Escape(text) : Escape(text[..ExcerptLength]) + "...";
     }
 
-    private static bool NeedsEscape(ReadOnlySpan<char> text, int i) => text[i] switch
-    {
-        >= ' ' and <= '~' => false,
-        (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069') => true,
-        >= '\ud800' and <= '\udbff' => i + 1 == text.Length || !char.IsLowSurrogate(text[i + 1]),
-        >= '\udc00' and <= '\udfff' => i == 0 || !char.IsHighSurrogate(text[i - 1]),
-        var other => char.IsControl(other),
-    };
+    private static bool NeedsEscape(ReadOnlySpan<char> text, int i) =>
+        text[i] switch
+        {
+            >= ' ' and <= '~' => false,
+            (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069') => true,
+            >= '\ud800' and <= '\udbff' => i + 1 == text.Length || !char.IsLowSurrogate(text[i + 1]),
+            >= '\udc00' and <= '\udfff' => i == 0 || !char.IsHighSurrogate(text[i - 1]),
+            var other => char.IsControl(other),
+        };
 }

@@ -27,20 +27,39 @@ public sealed record ReplicaMethod
     public bool TakesOwnOptionsOnly { get; private init; }
 
     /// <param name="connection">To the server that is to be copied; empty: there is none.</param>
-    public IEnumerable<string> Arguments(string scope, string dataDirectory, string connection) => Program is null ? []
+    public IEnumerable<string> Arguments(string scope, string dataDirectory, string connection) =>
+        Program is null ? []
         : TakesOwnOptionsOnly ? Program.Command.Skip(1).Concat(Program.Options)
-        : [.. Program.Command.Skip(1), .. Program.Options, $"--scope={scope}", "--role=replica", $"--datadir={dataDirectory}", $"--connstring={connection}"];
+        :
+        [
+            .. Program.Command.Skip(1),
+            .. Program.Options,
+            $"--scope={scope}",
+            "--role=replica",
+            $"--datadir={dataDirectory}",
+            $"--connstring={connection}",
+        ];
 
     /// <summary>In the order in which they are to be tried; never empty.</summary>
     /// <param name="postgresql">The <c>postgresql</c> section.</param>
     /// <param name="refuse">Told of each method that cannot be used as it is written; it is left out.</param>
     /// <param name="standbyCluster">The <c>standby_cluster</c> section, if it counts: it may name other methods of the same <c>postgresql</c> section.</param>
-    public static ImmutableArray<ReplicaMethod> Read(JsonObject postgresql, Action<ConfigurationException> refuse, JsonObject? standbyCluster = null)
+    public static ImmutableArray<ReplicaMethod> Read(
+        JsonObject postgresql,
+        Action<ConfigurationException> refuse,
+        JsonObject? standbyCluster = null
+    )
     {
         ArgumentNullException.ThrowIfNull(postgresql);
         ArgumentNullException.ThrowIfNull(refuse);
         var methods = ImmutableArray.CreateBuilder<ReplicaMethod>();
-        foreach (var name in ValueParsers.List(standbyCluster?["create_replica_methods"] ?? postgresql["create_replica_methods"] ?? postgresql["create_replica_method"]))
+        foreach (
+            var name in ValueParsers.List(
+                standbyCluster?["create_replica_methods"]
+                    ?? postgresql["create_replica_methods"]
+                    ?? postgresql["create_replica_method"]
+            )
+        )
         {
             try
             {
@@ -61,7 +80,12 @@ public sealed record ReplicaMethod
         return new()
         {
             Name = name,
-            Program = OperatorsProgram.Read(section, otherwise: name, own: takesOwnOptionsOnly ? Flags : Generated, "postgresql." + name),
+            Program = OperatorsProgram.Read(
+                section,
+                otherwise: name,
+                own: takesOwnOptionsOnly ? Flags : Generated,
+                "postgresql." + name
+            ),
             KeepsData = Truthy.Is(section?["keep_data"]),
             NeedsNoSource = Truthy.Is(section?["no_leader"]),
             TakesOwnOptionsOnly = takesOwnOptionsOnly,

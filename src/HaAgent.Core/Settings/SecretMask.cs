@@ -56,23 +56,26 @@ public static partial class SecretMask
     /// <returns>Null, or the dotted path of a mask that stands for no stored value.</returns>
     public static string? Restore(JsonObject given, JsonObject? stored) => RestoreSection(given, stored, []);
 
-    public static bool IsIn(JsonNode? node) => node switch
-    {
-        JsonObject map => map.Any(pair => IsIn(pair.Value)),
-        JsonArray items => items.Any(IsIn),
-        _ => ValueParsers.Text(node)?.Contains(Text, StringComparison.Ordinal) == true,
-    };
+    public static bool IsIn(JsonNode? node) =>
+        node switch
+        {
+            JsonObject map => map.Any(pair => IsIn(pair.Value)),
+            JsonArray items => items.Any(IsIn),
+            _ => ValueParsers.Text(node)?.Contains(Text, StringComparison.Ordinal) == true,
+        };
 
-    private static JsonNode? Mask(JsonNode? node, ImmutableArray<string> path) => node switch
-    {
-        null => null,
-        JsonObject map => new JsonObject(
-            map.Select(pair => KeyValuePair.Create(pair.Key, Mask(pair.Value, path.Add(pair.Key))))),
-        JsonArray items => new JsonArray([.. items.Select(item => Mask(item, path))]),
-        _ when node.GetValueKind() == JsonValueKind.String => MaskText(path, node.GetValue<string>()),
-        _ when node.GetValueKind() == JsonValueKind.Number && IsSecretKey(path[^1]) => Text,
-        _ => node.DeepClone(),
-    };
+    private static JsonNode? Mask(JsonNode? node, ImmutableArray<string> path) =>
+        node switch
+        {
+            null => null,
+            JsonObject map => new JsonObject(
+                map.Select(pair => KeyValuePair.Create(pair.Key, Mask(pair.Value, path.Add(pair.Key))))
+            ),
+            JsonArray items => new JsonArray([.. items.Select(item => Mask(item, path))]),
+            _ when node.GetValueKind() == JsonValueKind.String => MaskText(path, node.GetValue<string>()),
+            _ when node.GetValueKind() == JsonValueKind.Number && IsSecretKey(path[^1]) => Text,
+            _ => node.DeepClone(),
+        };
 
     private static string MaskText(ImmutableArray<string> path, string text)
     {
@@ -151,13 +154,16 @@ public static partial class SecretMask
     [GeneratedRegex(@"\A[A-Za-z0-9_./-]+\z")]
     private static partial Regex ProgramName();
 
-    [GeneratedRegex("""
-        \A(
-            (--config=)? ["']? (\.{0,2}/|%[fpr]) ([A-Za-z0-9_./-]|%[fpr])* ["']?  # a path or a placeholder
-            | -[A-Za-z] | [.!<>]
-            | --stanza=[A-Za-z0-9_-]+ | archive-(push|get) | wal-(push|fetch)     # pgBackRest and WAL-G
-        )\z
-        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(
+        """
+            \A(
+                (--config=)? ["']? (\.{0,2}/|%[fpr]) ([A-Za-z0-9_./-]|%[fpr])* ["']?  # a path or a placeholder
+                | -[A-Za-z] | [.!<>]
+                | --stanza=[A-Za-z0-9_-]+ | archive-(push|get) | wal-(push|fetch)     # pgBackRest and WAL-G
+            )\z
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
     private static partial Regex PlainArgument();
 
     [GeneratedRegex(@"pass(word|wd|phrase)|secret|token|credential|(key|pass|pwd|conninfo|connstring|dsn)\z", AnyCase)]

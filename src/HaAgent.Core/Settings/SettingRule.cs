@@ -12,18 +12,21 @@ internal sealed record SettingRule(string Requirement, Func<JsonNode, bool> Acce
 
     public static readonly SettingRule Anything = new("", _ => true);
 
-    public static readonly SettingRule Boolean =
-        new("must be a boolean (on, off, true, false, yes, no, 1, 0)", value => ValueParsers.Bool(value) is not null)
-        {
-            ShowsValue = true,
-        };
+    public static readonly SettingRule Boolean = new("must be a boolean (on, off, true, false, yes, no, 1, 0)", value =>
+        ValueParsers.Bool(value) is not null
+    )
+    {
+        ShowsValue = true,
+    };
 
     public static readonly SettingRule Line = new($"must be one line of at most {LongestLine} characters", IsLine);
 
     public static readonly SettingRule Text = new("must be a string", value => value is JsonValue);
 
-    public static readonly SettingRule TextOrList =
-        new("must be a single value or a list of such values", IsTextOrList);
+    public static readonly SettingRule TextOrList = new(
+        "must be a single value or a list of such values",
+        IsTextOrList
+    );
 
     /// <summary>Among the rejected values, those that are <see cref="InvalidSetting.IsBelowMinimum"/>.</summary>
     public Func<JsonNode, bool> IsBelowMinimum { get; init; } = _ => false;

@@ -17,7 +17,8 @@ public sealed record StandbyCluster(string Address, string? Slot)
     public static JsonObject? In(JsonObject document)
     {
         ArgumentNullException.ThrowIfNull(document);
-        return document["standby_cluster"] is JsonObject section
+        return
+            document["standby_cluster"] is JsonObject section
             && (Truthy.Is(section["host"]) || Truthy.Is(section["port"]) || Truthy.Is(section["restore_command"]))
             ? section
             : null;
@@ -25,9 +26,8 @@ public sealed record StandbyCluster(string Address, string? Slot)
 
     /// <param name="document">The dynamic configuration.</param>
     /// <returns>Null: this is a cluster with a primary of its own.</returns>
-    public static StandbyCluster? Read(JsonObject document) => In(document) is { } section
-        ? new(AddressIn(section), SlotIn(section))
-        : null;
+    public static StandbyCluster? Read(JsonObject document) =>
+        In(document) is { } section ? new(AddressIn(section), SlotIn(section)) : null;
 
     /// <summary>Patroni converts the value as it converts a member's name: <c>DC-2</c> means <c>dc_2</c>.</summary>
     private static string? SlotIn(JsonObject section) =>
@@ -44,13 +44,29 @@ public sealed record StandbyCluster(string Address, string? Slot)
             return "";
         }
 
-        return string.Join(',', (hosts.IsEmpty ? ["localhost"] : hosts).Select((host, i) =>
-            string.Create(CultureInfo.InvariantCulture, $"{Bracketed(host)}:{(ports.IsEmpty ? DefaultPort : ports[Math.Min(i, ports.Length - 1)])}")));
+        return string.Join(
+            ',',
+            (hosts.IsEmpty ? ["localhost"] : hosts).Select(
+                (host, i) =>
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{Bracketed(host)}:{(ports.IsEmpty ? DefaultPort : ports[Math.Min(i, ports.Length - 1)])}"
+                    )
+            )
+        );
     }
 
-    private static string Bracketed(string host) => host.Contains(':', StringComparison.Ordinal) && host[0] != '[' ? $"[{host}]" : host;
+    private static string Bracketed(string host) =>
+        host.Contains(':', StringComparison.Ordinal) && host[0] != '[' ? $"[{host}]" : host;
 
-    private static ImmutableArray<string> Words(JsonNode? node) => Truthy.Is(node)
-        ? [.. (ValueParsers.Text(node) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)]
-        : [];
+    private static ImmutableArray<string> Words(JsonNode? node) =>
+        Truthy.Is(node)
+            ?
+            [
+                .. (ValueParsers.Text(node) ?? "").Split(
+                    ',',
+                    StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
+                ),
+            ]
+            : [];
 }

@@ -31,17 +31,23 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
     {
         ArgumentNullException.ThrowIfNull(document);
         return new(
-            StandbyCluster.In(document) is not null ? SyncMode.Off : ReadMode(document["synchronous_mode"]) ?? SyncMode.Off,
+            StandbyCluster.In(document) is not null
+                ? SyncMode.Off
+                : ReadMode(document["synchronous_mode"]) ?? SyncMode.Off,
             ValueParsers.Bool(document["synchronous_mode_strict"]) ?? false,
             (int)Math.Clamp(ValueParsers.Integer(document["synchronous_node_count"]) ?? 1, 1, int.MaxValue),
-            ValueParsers.Integer(document["maximum_lag_on_syncnode"]) is > 0 and var bytes ? new ByteCount(bytes) : null);
+            ValueParsers.Integer(document["maximum_lag_on_syncnode"]) is > 0 and var bytes ? new ByteCount(bytes) : null
+        );
     }
 
     /// <summary>Any form of the bool parser, or <c>quorum</c> in any case; null for anything else.</summary>
-    public static SyncMode? ReadMode(JsonNode? mode) => ValueParsers.Bool(mode) switch
-    {
-        true => SyncMode.On,
-        false => SyncMode.Off,
-        null => string.Equals(ValueParsers.Text(mode), "quorum", StringComparison.OrdinalIgnoreCase) ? SyncMode.Quorum : null,
-    };
+    public static SyncMode? ReadMode(JsonNode? mode) =>
+        ValueParsers.Bool(mode) switch
+        {
+            true => SyncMode.On,
+            false => SyncMode.Off,
+            null => string.Equals(ValueParsers.Text(mode), "quorum", StringComparison.OrdinalIgnoreCase)
+                ? SyncMode.Quorum
+                : null,
+        };
 }

@@ -25,15 +25,21 @@ public sealed record Tags
     public string Json { get; init; } = "{}";
 
     /// <summary>These tags, and that this member is not to lead.</summary>
-    internal Tags WithNoFailover() => this with { NoFailover = true, Json = JsonWith(tags => tags["nofailover"] = true) };
+    internal Tags WithNoFailover() =>
+        this with
+        {
+            NoFailover = true,
+            Json = JsonWith(tags => tags["nofailover"] = true),
+        };
 
     /// <summary>These tags, and that no commit is to wait for this member.</summary>
-    internal Tags WithNoSync() => this with
-    {
-        NoSync = true,
-        SyncPriority = 0,
-        Json = JsonWith(tags => (tags["nosync"], tags["sync_priority"]) = (true, 0)),
-    };
+    internal Tags WithNoSync() =>
+        this with
+        {
+            NoSync = true,
+            SyncPriority = 0,
+            Json = JsonWith(tags => (tags["nosync"], tags["sync_priority"]) = (true, 0)),
+        };
 
     private string JsonWith(Action<JsonObject> change)
     {

@@ -9,9 +9,8 @@ namespace HaAgent.Core.Settings;
 public static class TagsReader
 {
     /// <summary>As configured; <see cref="Tags.Json"/> is what this node publishes of them.</summary>
-    public static Tags Read(JsonObject? tags) => tags is null || tags.Count == 0
-        ? Tags.None
-        : Meaning(tags) with { Json = JsonText.Compact(Published(tags)) };
+    public static Tags Read(JsonObject? tags) =>
+        tags is null || tags.Count == 0 ? Tags.None : Meaning(tags) with { Json = JsonText.Compact(Published(tags)) };
 
     /// <summary>As a member's record or its REST API holds them; <see cref="Tags.Json"/> is that text.</summary>
     /// <param name="tags">Anything: what is no object counts as no tags, and of a name given twice the last counts.</param>
@@ -31,7 +30,10 @@ public static class TagsReader
                 : JsonValue.Create(tag.Value);
         }
 
-        return Meaning(scalars) with { Json = tags.GetRawText() };
+        return Meaning(scalars) with
+        {
+            Json = tags.GetRawText(),
+        };
     }
 
     /// <summary>All but <see cref="Tags.Json"/>.</summary>
@@ -98,14 +100,17 @@ public static class TagsReader
 
     private static string? Conflict(JsonObject tags, string boolean, string priority)
     {
-        if (ValueParsers.Bool(tags[boolean]) is not { } excluded || ValueParsers.Integer(tags[priority]) is not { } given
-            || excluded == given <= 0)
+        if (
+            ValueParsers.Bool(tags[boolean]) is not { } excluded
+            || ValueParsers.Integer(tags[priority]) is not { } given
+            || excluded == given <= 0
+        )
         {
             return null;
         }
 
         var text = TextualForm.Of(tags[boolean]);
         return $"Conflicting configuration between {boolean}: {text} and {priority}: {given}. Defaulting to {boolean}: "
-                + $"{text}";
+            + $"{text}";
     }
 }

@@ -15,17 +15,23 @@ public static class TextualForm
 
     /// <summary>Maps compared key by key, in any order, everything else by its textual form.</summary>
     public static bool SameLeaves(JsonObject a, JsonObject b) =>
-        a.Count == b.Count && a.All(pair => b.TryGetPropertyValue(pair.Key, out var other)
-            && (pair.Value is JsonObject mapA && other is JsonObject mapB
-                ? SameLeaves(mapA, mapB)
-                : pair.Value is null == other is null && Same(pair.Value, other)));
+        a.Count == b.Count
+        && a.All(pair =>
+            b.TryGetPropertyValue(pair.Key, out var other)
+            && (
+                pair.Value is JsonObject mapA && other is JsonObject mapB
+                    ? SameLeaves(mapA, mapB)
+                    : pair.Value is null == other is null && Same(pair.Value, other)
+            )
+        );
 
     /// <summary>
     /// Scalars as they are; inside lists and maps strings are quoted, so that <c>[5]</c> differs from <c>["5"]</c>.
     /// </summary>
-    public static string Of(JsonNode? node) => node is JsonValue value && value.GetValueKind() == JsonValueKind.String
-        ? value.GetValue<string>()
-        : Nested(node);
+    public static string Of(JsonNode? node) =>
+        node is JsonValue value && value.GetValueKind() == JsonValueKind.String
+            ? value.GetValue<string>()
+            : Nested(node);
 
     /// <summary>
     /// The shortest decimal text that reads back as the same number, always recognisable as a real one: <c>1.0</c>,
@@ -35,14 +41,19 @@ public static class TextualForm
     {
         if (double.IsNaN(value) || double.IsInfinity(value))
         {
-            return double.IsNaN(value) ? "nan" : value > 0 ? "inf" : "-inf";
+            return double.IsNaN(value) ? "nan"
+                : value > 0 ? "inf"
+                : "-inf";
         }
 
         // 17 significant digits always read back; fewer are taken as soon as they do.
         var shortest = value.ToString("E16", CultureInfo.InvariantCulture);
         for (var digits = 0; digits < 17; digits++)
         {
-            var attempt = value.ToString("E" + digits.ToString(CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+            var attempt = value.ToString(
+                "E" + digits.ToString(CultureInfo.InvariantCulture),
+                CultureInfo.InvariantCulture
+            );
             if (double.Parse(attempt, CultureInfo.InvariantCulture).Equals(value))
             {
                 shortest = attempt;
@@ -63,7 +74,9 @@ public static class TextualForm
         if (exponent is < -4 or >= 16)
         {
             var fraction = digits.Length > 1 ? "." + digits[1..] : "";
-            return FormattableString.Invariant($"{sign}{digits[0]}{fraction}e{(exponent < 0 ? '-' : '+')}{Math.Abs(exponent):00}");
+            return FormattableString.Invariant(
+                $"{sign}{digits[0]}{fraction}e{(exponent < 0 ? '-' : '+')}{Math.Abs(exponent):00}"
+            );
         }
 
         if (exponent < 0)
@@ -76,32 +89,37 @@ public static class TextualForm
             : sign + digits[..(exponent + 1)] + "." + digits[(exponent + 1)..];
     }
 
-    private static string Nested(JsonNode? node) => node switch
-    {
-        null => "None",
-        JsonArray array => "[" + string.Join(", ", array.Select(Nested)) + "]",
-        JsonObject map => "{" + string.Join(", ", map.Select(pair => Quoted(pair.Key) + ": " + Nested(pair.Value))) + "}",
-        _ => Scalar(node),
-    };
+    private static string Nested(JsonNode? node) =>
+        node switch
+        {
+            null => "None",
+            JsonArray array => "[" + string.Join(", ", array.Select(Nested)) + "]",
+            JsonObject map => "{"
+                + string.Join(", ", map.Select(pair => Quoted(pair.Key) + ": " + Nested(pair.Value)))
+                + "}",
+            _ => Scalar(node),
+        };
 
-    private static string Scalar(JsonNode node) => node.GetValueKind() switch
-    {
-        JsonValueKind.String => Quoted(node.GetValue<string>()),
-        JsonValueKind.True => "True",
-        JsonValueKind.False => "False",
-        JsonValueKind.Null => "None",
-        _ => Number(node.ToJsonString()),
-    };
+    private static string Scalar(JsonNode node) =>
+        node.GetValueKind() switch
+        {
+            JsonValueKind.String => Quoted(node.GetValue<string>()),
+            JsonValueKind.True => "True",
+            JsonValueKind.False => "False",
+            JsonValueKind.Null => "None",
+            _ => Number(node.ToJsonString()),
+        };
 
     private static string Number(string json) =>
         json.AsSpan().IndexOfAny('.', 'e', 'E') >= 0
-            && double.TryParse(json, NumberStyles.Float, CultureInfo.InvariantCulture, out var real)
+        && double.TryParse(json, NumberStyles.Float, CultureInfo.InvariantCulture, out var real)
             ? OfReal(real)
             : json;
 
     private static string Quoted(string text)
     {
-        var quote = text.Contains('\'', StringComparison.Ordinal) && !text.Contains('"', StringComparison.Ordinal) ? '"' : '\'';
+        var quote =
+            text.Contains('\'', StringComparison.Ordinal) && !text.Contains('"', StringComparison.Ordinal) ? '"' : '\'';
         var quoted = new StringBuilder().Append(quote);
         foreach (var c in text)
         {

@@ -69,8 +69,11 @@ public static class TimingRule
         {
             if (values[i] < smallest[i])
             {
-                notices?.Add(FormattableString.Invariant(
-                    $"{Names[i]}={values[i]} can't be smaller than {smallest[i]}, adjusting..."));
+                notices?.Add(
+                    FormattableString.Invariant(
+                        $"{Names[i]}={values[i]} can't be smaller than {smallest[i]}, adjusting..."
+                    )
+                );
             }
         }
 
@@ -80,9 +83,10 @@ public static class TimingRule
     private static Timing Balanced(long[] values, ImmutableArray<string>.Builder notices)
     {
         var (ttl, loopWait, retryTimeout) = (values[0], values[1], values[2]);
-        var violated = $"Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl={ttl}, "
+        var violated =
+            $"Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl={ttl}, "
             + $"loop_wait={loopWait} and "
-                + $"retry_timeout={retryTimeout}.";
+            + $"retry_timeout={retryTimeout}.";
         if (1 + (2 * retryTimeout) > ttl)
         {
             loopWait = 1;
@@ -122,8 +126,10 @@ public static class TimingRule
             return whole;
         }
 
-        return node.GetValueKind() == JsonValueKind.Number
-            && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var real) && Math.Abs(real) < int.MaxValue
+        return
+            node.GetValueKind() == JsonValueKind.Number
+            && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var real)
+            && Math.Abs(real) < int.MaxValue
             ? (int)real
             : null;
     }

@@ -6,17 +6,18 @@ namespace HaAgent.Core.Settings;
 /// <summary>Whether a value counts as given where Patroni asks only that: not null, false, zero, or empty.</summary>
 public static class Truthy
 {
-    public static bool Is(JsonNode? node) => node switch
-    {
-        null => false,
-        JsonObject map => map.Count > 0,
-        JsonArray array => array.Count > 0,
-        _ => node.GetValueKind() switch
+    public static bool Is(JsonNode? node) =>
+        node switch
         {
-            JsonValueKind.String => node.GetValue<string>().Length > 0,
-            JsonValueKind.Number => ValueParsers.Real(node) is not 0,
-            JsonValueKind.True => true,
-            _ => false,
-        },
-    };
+            null => false,
+            JsonObject map => map.Count > 0,
+            JsonArray array => array.Count > 0,
+            _ => node.GetValueKind() switch
+            {
+                JsonValueKind.String => node.GetValue<string>().Length > 0,
+                JsonValueKind.Number => ValueParsers.Real(node) is not 0,
+                JsonValueKind.True => true,
+                _ => false,
+            },
+        };
 }

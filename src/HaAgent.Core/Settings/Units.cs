@@ -9,12 +9,21 @@ internal static class Units
     // Largest first, so that the next entry is the next smaller unit. Sizes in the last entry's unit.
     private static readonly (string Name, double Size)[] Memory =
     [
-        ("TB", 1024.0 * 1024 * 1024 * 1024), ("GB", 1024.0 * 1024 * 1024), ("MB", 1024.0 * 1024), ("kB", 1024), ("B", 1),
+        ("TB", 1024.0 * 1024 * 1024 * 1024),
+        ("GB", 1024.0 * 1024 * 1024),
+        ("MB", 1024.0 * 1024),
+        ("kB", 1024),
+        ("B", 1),
     ];
 
     private static readonly (string Name, double Size)[] Time =
     [
-        ("d", 86_400e6), ("h", 3_600e6), ("min", 60e6), ("s", 1e6), ("ms", 1e3), ("us", 1),
+        ("d", 86_400e6),
+        ("h", 3_600e6),
+        ("min", 60e6),
+        ("s", 1e6),
+        ("ms", 1e3),
+        ("us", 1),
     ];
 
     /// <summary>
@@ -29,7 +38,13 @@ internal static class Units
         return Convert(Memory, value, unit, name, multiple) ?? Convert(Time, value, unit, name, multiple);
     }
 
-    private static double? Convert((string Name, double Size)[] table, double value, string unit, string baseName, double multiple)
+    private static double? Convert(
+        (string Name, double Size)[] table,
+        double value,
+        string unit,
+        string baseName,
+        double multiple
+    )
     {
         var from = Array.FindIndex(table, entry => entry.Name == unit);
         var to = Array.FindIndex(table, entry => entry.Name == baseName);

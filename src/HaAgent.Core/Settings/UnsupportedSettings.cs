@@ -18,7 +18,13 @@ public static class UnsupportedSettings
         // The operator's own last word before a node becomes writable.
         if (commands.CannotAskBeforePromotion)
         {
-            found.Add(new UnsupportedSetting("postgresql.pre_promote", "(a command that cannot be run as it is written)", EndangersCommits: true));
+            found.Add(
+                new UnsupportedSetting(
+                    "postgresql.pre_promote",
+                    "(a command that cannot be run as it is written)",
+                    EndangersCommits: true
+                )
+            );
         }
 
         return found.ToImmutable();

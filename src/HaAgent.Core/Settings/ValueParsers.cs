@@ -12,12 +12,13 @@ public static class ValueParsers
     /// <summary><c>on true yes 1</c> and <c>off false no 0</c>, in any case; null for anything else.</summary>
     public static bool? Bool(JsonNode? node) => Bool(Text(node));
 
-    public static bool? Bool(string? text) => text?.ToLowerInvariant() switch
-    {
-        "on" or "true" or "yes" or "1" => true,
-        "off" or "false" or "no" or "0" => false,
-        _ => null,
-    };
+    public static bool? Bool(string? text) =>
+        text?.ToLowerInvariant() switch
+        {
+            "on" or "true" or "yes" or "1" => true,
+            "off" or "false" or "no" or "0" => false,
+            _ => null,
+        };
 
     /// <summary>
     /// Sign, hexadecimal <c>0x</c>, octal with a leading zero, decimal; a fraction or exponent is rounded half to even.
@@ -34,7 +35,9 @@ public static class ValueParsers
         }
 
         // Without a unit a whole number never goes through floating point: 2^53 + 1 stays what it is.
-        return unit.Length == 0 && NumberText.Whole(number) is { } whole ? whole : Rounded(Measured(number, unit, baseUnit));
+        return unit.Length == 0 && NumberText.Whole(number) is { } whole
+            ? whole
+            : Rounded(Measured(number, unit, baseUnit));
     }
 
     /// <summary>
@@ -51,26 +54,25 @@ public static class ValueParsers
         NumberText.Split(text) is var (number, unit) ? Measured(number, unit, baseUnit) : null;
 
     /// <summary>A scalar as text; null for null, objects and arrays.</summary>
-    public static string? Text(JsonNode? node) => node switch
-    {
-        null => null,
-        JsonValue value => value.GetValueKind() switch
+    public static string? Text(JsonNode? node) =>
+        node switch
         {
-            JsonValueKind.String => value.GetValue<string>(),
-            JsonValueKind.True => "true",
-            JsonValueKind.False => "false",
-            JsonValueKind.Null => null,
-            _ => value.ToJsonString(),
-        },
-        _ => null,
-    };
+            null => null,
+            JsonValue value => value.GetValueKind() switch
+            {
+                JsonValueKind.String => value.GetValue<string>(),
+                JsonValueKind.True => "true",
+                JsonValueKind.False => "false",
+                JsonValueKind.Null => null,
+                _ => value.ToJsonString(),
+            },
+            _ => null,
+        };
 
     /// <summary>A list, or a string of items separated by commas; trimmed, without empty ones.</summary>
     public static IReadOnlyList<string> List(JsonNode? node)
     {
-        var items = node is JsonArray array
-            ? array.Select(Text)
-            : Text(node)?.Split(',') ?? [];
+        var items = node is JsonArray array ? array.Select(Text) : Text(node)?.Split(',') ?? [];
         return [.. items.Select(item => item?.Trim() ?? "").Where(item => item.Length > 0)];
     }
 
@@ -93,7 +95,8 @@ public static class ValueParsers
             return defaultPort is { } port ? (WithoutBrackets(text), port) : null;
         }
 
-        return int.TryParse(text.AsSpan(colon + 1).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var given)
+        return
+            int.TryParse(text.AsSpan(colon + 1).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var given)
             && given <= 65535
             ? (WithoutBrackets(text[..colon]), given)
             : null;

@@ -13,7 +13,12 @@ internal static class Announcements
     /// <returns>What they know from now on, and what is to be told for it; null: nothing.</returns>
     public static (AnnouncedRole? Announced, Callback? News) After(NodeView v)
     {
-        var told = v.State.UpkeepDone.AnnouncedRole is { } known ? known with { InRestart = IsInRestart(v, known) } : null;
+        var told = v.State.UpkeepDone.AnnouncedRole is { } known
+            ? known with
+            {
+                InRestart = IsInRestart(v, known),
+            }
+            : null;
         if (v.State.Operation is Bootstrap)
         {
             return (told, null);
@@ -24,7 +29,8 @@ internal static class Announcements
         if (v.Sql() is { } sql && v.Postgres.Process is ServerProcess.Running { Pid: var pid })
         {
             // Addresses are moved on the word that this is the primary: not for one that is about to be fenced.
-            return sql.InRecovery ? Up(told, IsStandbyLeader(v, told) ? PostgresRole.StandbyLeader : PostgresRole.Replica, pid)
+            return sql.InRecovery
+                    ? Up(told, IsStandbyLeader(v, told) ? PostgresRole.StandbyLeader : PostgresRole.Replica, pid)
                 : v.MayStillLead() ? Up(told, PostgresRole.Primary, pid)
                 : (told, null);
         }
@@ -40,7 +46,8 @@ internal static class Announcements
             : null;
 
     /// <summary>An outage of the store changes nothing for who follows the remote primary.</summary>
-    private static bool IsStandbyLeader(NodeView v, AnnouncedRole? told) => v.StoreIsSilent() ? told?.Role == PostgresRole.StandbyLeader : v.LeadsStandbyCluster();
+    private static bool IsStandbyLeader(NodeView v, AnnouncedRole? told) =>
+        v.StoreIsSilent() ? told?.Role == PostgresRole.StandbyLeader : v.LeadsStandbyCluster();
 
     private static (AnnouncedRole? Announced, Callback? News) Up(AnnouncedRole? told, PostgresRole role, int pid)
     {
@@ -49,7 +56,8 @@ internal static class Announcements
             return (told, null);
         }
 
-        var kind = told is not null && told.Role != role ? CallbackKind.OnRoleChange
+        var kind =
+            told is not null && told.Role != role ? CallbackKind.OnRoleChange
             : told is { InRestart: true } ? CallbackKind.OnRestart
             : CallbackKind.OnStart;
         return (new(role, pid), new(kind, role));
@@ -74,5 +82,6 @@ internal static class Announcements
     }
 
     private static bool IsInRestart(NodeView v, AnnouncedRole told) =>
-        v.State.Operation is Restart || (told.InRestart && v.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid != told.Pid);
+        v.State.Operation is Restart
+        || (told.InRestart && v.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid != told.Pid);
 }

@@ -3,7 +3,6 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 
-
 namespace HaAgent.Core.Upkeep;
 
 /// <summary>Has the operator's scripts told what became of the local server.</summary>
@@ -27,7 +26,11 @@ internal sealed class Announcer(IOperatorScripts scripts, ISettingsSource settin
         {
             var current = settings.Current;
             var words = current.Commands.Of(news.Kind);
-            scripts.Tell(news, words.IsEmpty ? words : words.AddRange(news.Arguments(node.Identity.Scope)), current.ScriptTimeout);
+            scripts.Tell(
+                news,
+                words.IsEmpty ? words : words.AddRange(news.Arguments(node.Identity.Scope)),
+                current.ScriptTimeout
+            );
         }
     }
 }

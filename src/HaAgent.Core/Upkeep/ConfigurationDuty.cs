@@ -10,8 +10,13 @@ internal static class ConfigurationDuty
 {
     public static Duty? Due(NodeView v)
     {
-        if (!(v.Job is null || WaitsForAStandby(v)) || v.State.Server.IsBeingFenced || v.State.Operation is Switchover
-            || v.Postgres.Process is not ServerProcess.Running server || v.State.Server.IsPromotionIssued)
+        if (
+            !(v.Job is null || WaitsForAStandby(v))
+            || v.State.Server.IsBeingFenced
+            || v.State.Operation is Switchover
+            || v.Postgres.Process is not ServerProcess.Running server
+            || v.State.Server.IsPromotionIssued
+        )
         {
             return null;
         }
@@ -20,12 +25,19 @@ internal static class ConfigurationDuty
         {
             { } when v.Job is not null => null,
             { InRecovery: false } => Apply(v, new(server.Pid, AsPrimary: true, Follow: null, v.Settings.Serial)),
-            { } when !v.StoreIsSilent() && !(v.Unlocked() && v.State.Server.Applied is null) && !Repair.MustCompareFirst(v) =>
-                Apply(v, new(server.Pid, AsPrimary: false, Known(v), v.Settings.Serial)),
+            { }
+                when !v.StoreIsSilent()
+                    && !(v.Unlocked() && v.State.Server.Applied is null)
+                    && !Repair.MustCompareFirst(v) => Apply(
+                v,
+                new(server.Pid, AsPrimary: false, Known(v), v.Settings.Serial)
+            ),
 
             // Started while nobody could tell whom to follow, it may need that node's WAL before it takes a connection.
-            null when v.IsStartingStandby() && v.LeaderIsAnother() && v.Upstream() is { } upstream =>
-                Apply(v, new(server.Pid, AsPrimary: false, upstream, v.Settings.Serial, Starting: true)),
+            null when v.IsStartingStandby() && v.LeaderIsAnother() && v.Upstream() is { } upstream => Apply(
+                v,
+                new(server.Pid, AsPrimary: false, upstream, v.Settings.Serial, Starting: true)
+            ),
             _ => null,
         };
     }
@@ -33,7 +45,15 @@ internal static class ConfigurationDuty
     private static Duty.Apply? Apply(NodeView v, AppliedConfiguration wanted) =>
         wanted == v.State.Server.Applied
             ? null
-            : new(new ApplyPlan(wanted.AsPrimary, wanted.Follow, Force: v.State.Server.ReloadsTold != v.Settings.Reloads, wanted.Starting), wanted);
+            : new(
+                new ApplyPlan(
+                    wanted.AsPrimary,
+                    wanted.Follow,
+                    Force: v.State.Server.ReloadsTold != v.Settings.Reloads,
+                    wanted.Starting
+                ),
+                wanted
+            );
 
     /// <summary>
     /// A candidate of a hand-over, and anybody while nobody leads, keeps what it has: changing it would cost the moment that counts. So
@@ -47,5 +67,6 @@ internal static class ConfigurationDuty
     }
 
     /// <summary>A start only waits by then for what may never come from whom it was told to follow.</summary>
-    private static bool WaitsForAStandby(NodeView v) => v.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup } && v.IsStartingUp();
+    private static bool WaitsForAStandby(NodeView v) =>
+        v.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup } && v.IsStartingUp();
 }

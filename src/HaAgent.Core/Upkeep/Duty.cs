@@ -17,7 +17,8 @@ internal abstract record Duty(string Name)
     public sealed record WriteStatus(string Json) : Duty("status record");
 
     /// <summary>Name to API URL of <paramref name="Members"/>, over the version that was seen.</summary>
-    public sealed record WriteFailsafe(string Json, ImmutableSortedDictionary<string, string> Members, DcsVersion Over) : Duty("failsafe record");
+    public sealed record WriteFailsafe(string Json, ImmutableSortedDictionary<string, string> Members, DcsVersion Over)
+        : Duty("failsafe record");
 
     /// <summary>Rebuild the history from the local history file of <paramref name="Timeline"/>; 1: write an empty one.</summary>
     public sealed record WriteHistory(Timeline Timeline, ImmutableArray<HistoryLine> Stored) : Duty("history record");
@@ -33,5 +34,6 @@ internal abstract record Duty(string Name)
     public sealed record ResumeReplay() : Duty("resume of replay");
 
     /// <summary>For the request of this version: once.</summary>
-    public sealed record WarmUp(ImmutableArray<PeerAddress> Peers, DcsVersion Request) : Duty("connections to the members");
+    public sealed record WarmUp(ImmutableArray<PeerAddress> Peers, DcsVersion Request)
+        : Duty("connections to the members");
 }

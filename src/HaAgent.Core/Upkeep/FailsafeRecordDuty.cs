@@ -26,22 +26,34 @@ internal static class FailsafeRecordDuty
         }
 
         var wanted = Members(v, cluster, identity);
-        return Holds(cluster.Failsafe, wanted) && Holds(v.State.Failsafe.Listed, wanted) ? null : Write(wanted, cluster);
+        return Holds(cluster.Failsafe, wanted) && Holds(v.State.Failsafe.Listed, wanted)
+            ? null
+            : Write(wanted, cluster);
     }
 
     /// <summary>
     /// Nobody is taken off the list right after an outage of the store: if this leader were lost then, nobody could lead after it.
     /// </summary>
-    private static ImmutableSortedDictionary<string, string> Members(NodeView v, ClusterState cluster, NodeIdentity identity)
+    private static ImmutableSortedDictionary<string, string> Members(
+        NodeView v,
+        ClusterState cluster,
+        NodeIdentity identity
+    )
     {
         var before = v.ListsAllMembers() ? null : cluster.Failsafe;
         return (before ?? ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal))
-            .SetItems(cluster.Members.Where(member => member.ApiUrl is not null).Select(member => KeyValuePair.Create(member.Name.Value, member.ApiUrl!))) // filtered before
+            .SetItems(
+                cluster
+                    .Members.Where(member => member.ApiUrl is not null)
+                    .Select(member => KeyValuePair.Create(member.Name.Value, member.ApiUrl!))
+            ) // filtered before
             .SetItem(v.Self.Value, v.Settings.ApiUrl ?? identity.ApiUrl);
     }
 
-    private static bool Holds(ImmutableSortedDictionary<string, string>? members, ImmutableSortedDictionary<string, string> wanted) =>
-        members is not null && members.SequenceEqual(wanted);
+    private static bool Holds(
+        ImmutableSortedDictionary<string, string>? members,
+        ImmutableSortedDictionary<string, string> wanted
+    ) => members is not null && members.SequenceEqual(wanted);
 
     private static Duty.WriteFailsafe Write(ImmutableSortedDictionary<string, string> members, ClusterState cluster) =>
         new(FailsafeRecordWriter.Write(members), members, cluster.FailsafeVersion);

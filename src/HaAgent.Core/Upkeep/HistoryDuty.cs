@@ -30,9 +30,13 @@ internal static class HistoryDuty
         }
 
         var stored = cluster.History ?? [];
-        var isThere = own.Value == 1
-            ? stored.IsEmpty
-            : !stored.IsEmpty && stored[^1].NewLeader is not null && cluster.ClusterTimeline == own && cluster.Timelines.Highest >= own;
+        var isThere =
+            own.Value == 1
+                ? stored.IsEmpty
+                : !stored.IsEmpty
+                    && stored[^1].NewLeader is not null
+                    && cluster.ClusterTimeline == own
+                    && cluster.Timelines.Highest >= own;
         var needsRepair = cluster.IsUnreadable(DcsRecord.History) || cluster.IsUnreadable(DcsRecord.Timelines);
         return isThere && !needsRepair ? null : new(own, stored);
     }

@@ -11,7 +11,12 @@ namespace HaAgent.Core.Upkeep;
 internal sealed class HistoryKeeper(IDcs dcs, IPostgresServer postgres)
 {
     /// <returns>What became of each of the two records. <see cref="WriteOutcome.Written"/> also where there was nothing to change.</returns>
-    public async Task<(WriteOutcome History, WriteOutcome Numbers)> WriteAsync(NodeView v, Duty.WriteHistory duty, Instant notAfter, CancellationToken stop)
+    public async Task<(WriteOutcome History, WriteOutcome Numbers)> WriteAsync(
+        NodeView v,
+        Duty.WriteHistory duty,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         ImmutableArray<HistoryLine> lines = [];
         if (duty.Timeline.Value > 1)
@@ -25,14 +30,20 @@ internal sealed class HistoryKeeper(IDcs dcs, IPostgresServer postgres)
         }
 
         var record = HistoryRecordWriter.Write(lines);
-        var history = record == HistoryRecordWriter.Write(duty.Stored) && !IsUnreadable(v, DcsRecord.History)
-            ? WriteOutcome.Written
-            : await dcs.WriteAsync(DcsRecord.History, record, null, notAfter, stop);
+        var history =
+            record == HistoryRecordWriter.Write(duty.Stored) && !IsUnreadable(v, DcsRecord.History)
+                ? WriteOutcome.Written
+                : await dcs.WriteAsync(DcsRecord.History, record, null, notAfter, stop);
         return (history, await WriteNumbersAsync(v, duty.Timeline, lines, notAfter, stop));
     }
 
     private async Task<WriteOutcome> WriteNumbersAsync(
-        NodeView v, Timeline own, ImmutableArray<HistoryLine> lines, Instant notAfter, CancellationToken stop)
+        NodeView v,
+        Timeline own,
+        ImmutableArray<HistoryLine> lines,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         if (v.Cluster is not { Timelines: var seen })
         {

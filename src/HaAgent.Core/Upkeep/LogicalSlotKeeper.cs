@@ -14,7 +14,12 @@ namespace HaAgent.Core.Upkeep;
 /// promotion. Beside the other upkeep, for PostgreSQL may take minutes for it. And it warns of any slot that fills the disk.
 /// </summary>
 internal sealed class LogicalSlotKeeper(
-    IPostgresServer postgres, RecreatedSlotReporter recreated, LiveNode node, Background background, ILogger logger)
+    IPostgresServer postgres,
+    RecreatedSlotReporter recreated,
+    LiveNode node,
+    Background background,
+    ILogger logger
+)
 {
     private const string Activity = "the maintenance of logical slots";
 
@@ -32,8 +37,12 @@ internal sealed class LogicalSlotKeeper(
     {
         _space.Start(v);
         recreated.Remind(v);
-        if (_isBusy || !SlotsDuty.MayChange(v) || v.Sql() is not { } sql
-            || v.Postgres.Process is not ServerProcess.Running { Pid: var pid })
+        if (
+            _isBusy
+            || !SlotsDuty.MayChange(v)
+            || v.Sql() is not { } sql
+            || v.Postgres.Process is not ServerProcess.Running { Pid: var pid }
+        )
         {
             return;
         }
@@ -47,7 +56,12 @@ internal sealed class LogicalSlotKeeper(
         _situation = situation;
         if (v.Cluster is not { } cluster || FailsafeView.GoesByMembers(v))
         {
-            Work(v, [], sql.InRecovery ? Advances(sql, v.Settings.PermanentSlots, v.State.Failsafe.Passed) : [], leader: null);
+            Work(
+                v,
+                [],
+                sql.InRecovery ? Advances(sql, v.Settings.PermanentSlots, v.State.Failsafe.Passed) : [],
+                leader: null
+            );
             return;
         }
 
@@ -67,7 +81,10 @@ internal sealed class LogicalSlotKeeper(
         }
 
         var changes = Changes(v, sql, cluster).AddRange(DropsAfterPromotion(v, sql));
-        var leader = sql.InRecovery && v.LeaderIsRunningPrimary() && (_safety.IsOpen || WantedSlots.Missing(v).Any()) ? v.LeaderUpstream() : null;
+        var leader =
+            sql.InRecovery && v.LeaderIsRunningPrimary() && (_safety.IsOpen || WantedSlots.Missing(v).Any())
+                ? v.LeaderUpstream()
+                : null;
         Work(v, wanted, changes, leader);
     }
 
@@ -77,26 +94,42 @@ internal sealed class LogicalSlotKeeper(
         if (!sql.InRecovery)
         {
             return v.HasKey()
-                ? [.. WantedSlots.Logical(v, sql, cluster).Where(wanted => !sql.Slots.Any(slot => slot.Name == wanted.Name))
-                    .Select(wanted => new SlotChange.CreateLogical(wanted.Name, wanted.Database!, wanted.Plugin!))] // of a logical one
+                ?
+                [
+                    .. WantedSlots
+                        .Logical(v, sql, cluster)
+                        .Where(wanted => !sql.Slots.Any(slot => slot.Name == wanted.Name))
+                        .Select(wanted => new SlotChange.CreateLogical(wanted.Name, wanted.Database!, wanted.Plugin!)),
+                ] // of a logical one
                 : [];
         }
 
-        return v.LeaderIsAnother() ? Advances(sql, [.. WantedSlots.Logical(v, sql, cluster)], cluster.Status.Slots) : [];
+        return v.LeaderIsAnother()
+            ? Advances(sql, [.. WantedSlots.Logical(v, sql, cluster)], cluster.Status.Slots)
+            : [];
     }
 
     /// <summary>Copies follow the leader's slots.</summary>
     /// <remarks>Never beyond what is replayed here: a subscriber would not get what comes before the slot's position.</remarks>
-    private static ImmutableArray<SlotChange> Advances(SqlReading.Answered sql, ImmutableArray<PermanentSlot> wanted, ImmutableDictionary<string, Lsn> told) =>
-    [
-        .. from slot in sql.Slots
-           where slot is { IsPhysical: false, Active: false, IsLost: false, IsFailover: false } && wanted.Any(slot.Is)
-           let to = SlotPositions.Here(sql, told.GetValueOrDefault(slot.Name))
-           where to > slot.ConfirmedFlush
-           select new SlotChange.AdvanceLogical(slot.Name, slot.Database!, to), // logical ones have a database
-    ];
+    private static ImmutableArray<SlotChange> Advances(
+        SqlReading.Answered sql,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableDictionary<string, Lsn> told
+    ) =>
+        [
+            .. from slot in sql.Slots
+            where slot is { IsPhysical: false, Active: false, IsLost: false, IsFailover: false } && wanted.Any(slot.Is)
+            let to = SlotPositions.Here(sql, told.GetValueOrDefault(slot.Name))
+            where to > slot.ConfirmedFlush
+            select new SlotChange.AdvanceLogical(slot.Name, slot.Database!, to), // logical ones have a database
+        ];
 
-    private void Work(NodeView v, ImmutableArray<PermanentSlot> wanted, ImmutableArray<SlotChange> changes, Upstream? leader)
+    private void Work(
+        NodeView v,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableArray<SlotChange> changes,
+        Upstream? leader
+    )
     {
         if (!changes.IsEmpty || leader is not null)
         {
@@ -116,7 +149,12 @@ internal sealed class LogicalSlotKeeper(
         _isBusy = false;
     }
 
-    private async Task WorkAsync(NodeView v, ImmutableArray<PermanentSlot> wanted, ImmutableArray<SlotChange> changes, Upstream? leader)
+    private async Task WorkAsync(
+        NodeView v,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableArray<SlotChange> changes,
+        Upstream? leader
+    )
     {
         var (problems, refused) = (new List<string>(), new List<string>());
         if (leader is not null)
@@ -138,8 +176,14 @@ internal sealed class LogicalSlotKeeper(
         {
             var changed = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
             problems.Add(changed.Detail);
-            refused.AddRange(changes.OfType<SlotChange.CreateLogical>().Where(_ => !changed.Done).Select(slot => slot.Name));
-            foreach (var made in changes.OfType<SlotChange.CreateLogical>().Where(made => changed.Done && v.Cluster!.Status.Slots.ContainsKey(made.Name)))
+            refused.AddRange(
+                changes.OfType<SlotChange.CreateLogical>().Where(_ => !changed.Done).Select(slot => slot.Name)
+            );
+            foreach (
+                var made in changes
+                    .OfType<SlotChange.CreateLogical>()
+                    .Where(made => changed.Done && v.Cluster!.Status.Slots.ContainsKey(made.Name))
+            )
             {
                 SlotLog.MadeAnew(logger, made.Name);
             }
@@ -153,7 +197,10 @@ internal sealed class LogicalSlotKeeper(
 
     /// <returns>The unverified copies that have all their WAL, and the names of those that will get the rest.</returns>
     private async Task<(List<SlotReading> Complete, List<string> Fetching)> FetchWalAsync(
-        NodeView v, Upstream leader, List<string> problems)
+        NodeView v,
+        Upstream leader,
+        List<string> problems
+    )
     {
         var (complete, fetching) = (new List<SlotReading>(), new List<string>());
         _failedCopies.Clear();
@@ -191,7 +238,8 @@ internal sealed class LogicalSlotKeeper(
         Upstream leader,
         List<SlotReading> complete,
         List<string> problems,
-        List<string> refused)
+        List<string> refused
+    )
     {
         var own = WantedSlots.SlotOnPrimary(v, v.Cluster!)!; // or none would be wanted
         var there = await postgres.AskSlotsAsync(leader, own, wanted, CancellationToken.None);
@@ -223,7 +271,10 @@ internal sealed class LogicalSlotKeeper(
     /// Without it, the copy for an idle consumer would never be verified.
     /// </remarks>
     private IEnumerable<SlotChange> Refreshes(
-        NodeView v, List<SlotReading> complete, ImmutableArray<SlotChange> planned) =>
+        NodeView v,
+        List<SlotReading> complete,
+        ImmutableArray<SlotChange> planned
+    ) =>
         from copy in complete
         where !_safety.Usable.Contains(copy.Name) && !planned.Any(change => change.Name == copy.Name)
         where !copy.Active && copy.ConfirmedFlush <= v.Sql()!.Replayed // Start has checked it

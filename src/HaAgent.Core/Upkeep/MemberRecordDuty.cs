@@ -19,7 +19,9 @@ internal static partial class MemberRecordDuty
         }
 
         var json = Json(v, identity);
-        var missing = cluster.Find(v.Self) is not { } own || IsOverwritten(own)
+        var missing =
+            cluster.Find(v.Self) is not { } own
+            || IsOverwritten(own)
             || (v.HasLease() && v.State.Leadership.LeaseId != 0 && own.LeaseId != v.State.Leadership.LeaseId);
 
         // The store's client knows best which lease the record is to hang on. Where its view and ours differ for a while (the key is
@@ -30,7 +32,10 @@ internal static partial class MemberRecordDuty
             return null;
         }
 
-        return missing || IsTime(v, v.State.UpkeepDone.MemberWrittenAt) || IsNews(v.State.UpkeepDone.MemberWritten, json) ? new Duty.WriteMember(json) : null;
+        return
+            missing || IsTime(v, v.State.UpkeepDone.MemberWrittenAt) || IsNews(v.State.UpkeepDone.MemberWritten, json)
+            ? new Duty.WriteMember(json)
+            : null;
     }
 
     public static string Json(NodeView v, NodeIdentity identity)
@@ -43,7 +48,8 @@ internal static partial class MemberRecordDuty
             ProxyUrl = identity.ProxyUrl,
             State = state,
             Role = PublishedState.Role(v),
-            CheckpointAfterPromoteMissing = v.HasLease()
+            CheckpointAfterPromoteMissing =
+                v.HasLease()
                 && (v.State.UpkeepDone.Checkpoint != CheckpointState.NotNeeded || v.State.Server.IsPromotionIssued),
             TagsJson = v.Settings.Tags.Json,
             PendingRestart = v.State.Server.PendingRestart,
@@ -76,17 +82,19 @@ internal static partial class MemberRecordDuty
         state is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting
         && v.Job is null or { Spec: Server.JobSpec.Promote or Server.JobSpec.Compare };
 
-    private static MemberRecordFields Measured(MemberRecordFields fields, SqlReading.Answered sql) => fields with
-    {
-        XlogLocation = sql.Position,
-        ReplayLsn = sql.InRecovery ? sql.Replayed : Lsn.Unknown,
-        ReceiveLsn = sql.InRecovery ? sql.Received : Lsn.Unknown,
-        ReplicationState = sql.InRecovery ? sql.ReplicationState : null,
-        Timeline = sql.Timeline,
-    };
+    private static MemberRecordFields Measured(MemberRecordFields fields, SqlReading.Answered sql) =>
+        fields with
+        {
+            XlogLocation = sql.Position,
+            ReplayLsn = sql.InRecovery ? sql.Replayed : Lsn.Unknown,
+            ReceiveLsn = sql.InRecovery ? sql.Received : Lsn.Unknown,
+            ReplicationState = sql.InRecovery ? sql.ReplicationState : null,
+            Timeline = sql.Timeline,
+        };
 
     // Positions change with every write of every client; what else changes is news.
-    private static bool IsNews(string? before, string json) => before is null || Positions().Replace(before, "") != Positions().Replace(json, "");
+    private static bool IsNews(string? before, string json) =>
+        before is null || Positions().Replace(before, "") != Positions().Replace(json, "");
 
     [GeneratedRegex("\"(?:xlog_location|replay_lsn|receive_lsn|copied_bytes)\":[0-9]+,?")]
     private static partial Regex Positions();

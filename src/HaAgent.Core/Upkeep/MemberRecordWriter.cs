@@ -154,7 +154,8 @@ public static class MemberRecordWriter
 
         if (!fields.InvalidSettings.IsEmpty)
         {
-            var messages = fields.InvalidSettings.Take(MostInvalidSettings)
+            var messages = fields
+                .InvalidSettings.Take(MostInvalidSettings)
                 .Select(s => (JsonNode)PrintableText.Escape(s.Message));
             about["invalid_settings"] = new JsonArray([.. messages]);
         }

@@ -12,7 +12,12 @@ namespace HaAgent.Core.Upkeep;
 /// beside the other upkeep, so that a slow disk cannot delay the member's session.
 /// </summary>
 internal sealed partial class NodeRecordKeeper(
-    INodeRecordFile file, LiveNode node, Background background, TimeProvider clock, ILogger logger)
+    INodeRecordFile file,
+    LiveNode node,
+    Background background,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     private static readonly TimeSpan FinalSaveTimeout = TimeSpan.FromSeconds(1);
 
@@ -63,7 +68,10 @@ internal sealed partial class NodeRecordKeeper(
     private async Task SaveAsync(NodeRecord record)
     {
         var result = await background.Faults.EvaluateAsync(
-            "the node record", () => file.SaveAsync(record, CancellationToken.None), StepResult.InternalError);
+            "the node record",
+            () => file.SaveAsync(record, CancellationToken.None),
+            StepResult.InternalError
+        );
         if (result.Done)
         {
             _saved = record;
@@ -101,27 +109,43 @@ internal sealed partial class NodeRecordKeeper(
         (_rollback, _wasBehind, _hadNewerHistory) = (rollback, data.BehindAt is not null, data.Record.HasNewerHistory);
     }
 
-    [LoggerMessage(EventId = 2100, Level = LogLevel.Warning,
-        Message = "Detected that the DCS went back in time (restored, wiped or replaced): {Evidence}")]
+    [LoggerMessage(
+        EventId = 2100,
+        Level = LogLevel.Warning,
+        Message = "Detected that the DCS went back in time (restored, wiped or replaced): {Evidence}"
+    )]
     private static partial void DcsWentBack(ILogger logger, string evidence);
 
     [LoggerMessage(EventId = 2101, Level = LogLevel.Information, Message = "The leader {Leader} has repaired the DCS")]
     private static partial void DcsRepaired(ILogger logger, NodeName leader);
 
-    [LoggerMessage(EventId = 2102, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 2102,
+        Level = LogLevel.Warning,
         Message = "The local WAL ends at {End} on timeline {Timeline}, but this node had reached {Reached} on timeline "
-            + "{ReachedTimeline}. It cannot lead until it has caught up, unless it is named in a manual failover")]
+            + "{ReachedTimeline}. It cannot lead until it has caught up, unless it is named in a manual failover"
+    )]
     private static partial void DataWentBack(
-        ILogger logger, Lsn end, Timeline timeline, Lsn reached, Timeline reachedTimeline);
+        ILogger logger,
+        Lsn end,
+        Timeline timeline,
+        Lsn reached,
+        Timeline reachedTimeline
+    );
 
-    [LoggerMessage(EventId = 2103, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 2103,
+        Level = LogLevel.Error,
         Message = "The local history may be newer than the leader's, and may hold commits that the leader lacks. It is "
             + "neither rewound nor removed. See docs/restore.md for how to keep it, or how to discard it with "
-            + "\"haagentctl reinit\"")]
+            + "\"haagentctl reinit\""
+    )]
     private static partial void NewerHistory(ILogger logger);
 
-    [LoggerMessage(EventId = 2104, Level = LogLevel.Warning,
-        Message =
-            "The node record cannot be saved, so a later restore of the data directory may go unnoticed: {Detail}")]
+    [LoggerMessage(
+        EventId = 2104,
+        Level = LogLevel.Warning,
+        Message = "The node record cannot be saved, so a later restore of the data directory may go unnoticed: {Detail}"
+    )]
     private static partial void NotSaved(ILogger logger, string detail);
 }

@@ -21,7 +21,8 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
     /// </summary>
     /// <remarks><c>/status</c> keeps the position of a lost slot: see <see cref="SlotPositions.ToPublish"/>.</remarks>
     public static IEnumerable<string> Unrecorded(ClusterState cluster, IEnumerable<SlotChange> changes) =>
-        changes.OfType<SlotChange.CreateLogical>()
+        changes
+            .OfType<SlotChange.CreateLogical>()
             .Select(change => change.Name)
             .Where(name => cluster.Status.Slots.ContainsKey(name) && !cluster.RecreatedSlots.Contains(name));
 
@@ -41,15 +42,18 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
             RecreatedSlots.Write(cluster.RecreatedSlots.Slots.Concat(lost)),
             cluster.RecreatedSlots.Version,
             v.At + v.Settings.RetryTimeout,
-            CancellationToken.None);
+            CancellationToken.None
+        );
         return outcome == WriteOutcome.Written;
     }
 
     /// <summary>Every member logs the losses, because the leader may be a Patroni.</summary>
     public void Remind(NodeView v)
     {
-        if (v.Cluster is not { RecreatedSlots.Slots: var slots }
-            || (slots.SequenceEqual(_logged) && v.At < _nextReminder))
+        if (
+            v.Cluster is not { RecreatedSlots.Slots: var slots }
+            || (slots.SequenceEqual(_logged) && v.At < _nextReminder)
+        )
         {
             return;
         }

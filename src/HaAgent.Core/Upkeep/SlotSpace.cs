@@ -43,7 +43,10 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
     private async Task CompareAsync(string slot, ulong kept)
     {
         var free = await background.Faults.EvaluateAsync(
-            Activity, () => postgres.RoomForWalAsync(CancellationToken.None), fallback: null);
+            Activity,
+            () => postgres.RoomForWalAsync(CancellationToken.None),
+            fallback: null
+        );
         _isAsking = false;
         if (free is not { Value: var bytes })
         {
@@ -54,7 +57,12 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
         Report(kept > Math.Max((ulong)limit, Harmless) ? slot : null);
         if (_warning.IsDue(slot, kept, (ulong)bytes))
         {
-            SlotLog.KeepsMuch(logger, slot, (long)kept / ByteCount.FromMebibytes(1).Value, bytes / ByteCount.FromMebibytes(1).Value);
+            SlotLog.KeepsMuch(
+                logger,
+                slot,
+                (long)kept / ByteCount.FromMebibytes(1).Value,
+                bytes / ByteCount.FromMebibytes(1).Value
+            );
         }
     }
 

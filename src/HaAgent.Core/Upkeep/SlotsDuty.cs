@@ -23,17 +23,26 @@ internal static class SlotsDuty
 
         // On a primary at once when a member comes or goes; the rest once a cycle.
         var isTime = MemberRecordDuty.IsTime(v, v.State.UpkeepDone.SlotsChangedAt);
-        if (!isTime && (sql.InRecovery || v.At < (v.State.UpkeepDone.SlotsChangedAt ?? default) + TimeSpan.FromSeconds(1)))
+        if (
+            !isTime
+            && (sql.InRecovery || v.At < (v.State.UpkeepDone.SlotsChangedAt ?? default) + TimeSpan.FromSeconds(1))
+        )
         {
             return null;
         }
 
-        var changes = v.Cluster is { } cluster && !FailsafeView.GoesByMembers(v) ? Changes(v, sql, cluster) : WithoutStore(v, sql);
-        return changes.Any(change => isTime || change is SlotChange.CreatePhysical) ? new Duty.ChangeSlots(changes) : null;
+        var changes =
+            v.Cluster is { } cluster && !FailsafeView.GoesByMembers(v)
+                ? Changes(v, sql, cluster)
+                : WithoutStore(v, sql);
+        return changes.Any(change => isTime || change is SlotChange.CreatePhysical)
+            ? new Duty.ChangeSlots(changes)
+            : null;
     }
 
     /// <summary>Nothing is under way that the server is needed for.</summary>
-    public static bool MayChange(NodeView v) => v.Settings.UseSlots && v.Job is null && !v.State.Server.IsBeingFenced && v.State.Operation is not Switchover;
+    public static bool MayChange(NodeView v) =>
+        v.Settings.UseSlots && v.Job is null && !v.State.Server.IsBeingFenced && v.State.Operation is not Switchover;
 
     /// <summary>
     /// The leader's list of names whose slot is kept although the member may be gone: seen in the last <c>member_slots_ttl</c>. The others
@@ -59,10 +68,14 @@ internal static class SlotsDuty
 
         // A key that was never readable may belong to no server, and its slot would then keep WAL for ever.
         var members = cluster.Members.Where(member => member is not { IsUnreadable: true, ConnUrl: null });
-        var present = members.Where(member => !member.Tags.NoStream).Select(member => member.Name.SlotName())
+        var present = members
+            .Where(member => !member.Tags.NoStream)
+            .Select(member => member.Name.SlotName())
             .Except(v.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name)); // they stay by themselves
         retained = retained.SetItems(present.Select(name => KeyValuePair.Create(name, v.At)));
-        return retained.RemoveRange(retained.Where(entry => entry.Value + v.Settings.MemberSlotsTtl <= v.At).Select(entry => entry.Key));
+        return retained.RemoveRange(
+            retained.Where(entry => entry.Value + v.Settings.MemberSlotsTtl <= v.At).Select(entry => entry.Key)
+        );
     }
 
     /// <summary>What brings the slots of the local server in line; one that is to be made anew is dropped first.</summary>
@@ -71,11 +84,20 @@ internal static class SlotsDuty
         var wanted = WantedSlots.Physical(v, sql, cluster);
         var absent = WantedSlots.Absent(v, sql, cluster);
         var present = sql.Slots.Where(slot => slot.IsPhysical).ToDictionary(slot => slot.Name);
-        var dropped = present.Values.Where(slot => !slot.Active && slot.Name != v.Self.SlotName() && (wanted.TryGetValue(slot.Name, out var user)
-            ? KeepsForNobody(v, sql, user, slot) || (slot.IsLost && MayDrop(v, cluster, slot))
-            : (slot.IsLost || !absent.Contains(slot.Name)) && MayDrop(v, cluster, slot)));
+        var dropped = present.Values.Where(slot =>
+            !slot.Active
+            && slot.Name != v.Self.SlotName()
+            && (
+                wanted.TryGetValue(slot.Name, out var user)
+                    ? KeepsForNobody(v, sql, user, slot) || (slot.IsLost && MayDrop(v, cluster, slot))
+                    : (slot.IsLost || !absent.Contains(slot.Name)) && MayDrop(v, cluster, slot)
+            )
+        );
         var changes = ImmutableArray.CreateBuilder<SlotChange>();
-        changes.AddRange(sql.Slots.Where(slot => IsUselessLogical(v, sql, cluster, slot)).Select(slot => new SlotChange.Drop(slot.Name)));
+        changes.AddRange(
+            sql.Slots.Where(slot => IsUselessLogical(v, sql, cluster, slot))
+                .Select(slot => new SlotChange.Drop(slot.Name))
+        );
         foreach (var slot in dropped.ToArray())
         {
             changes.Add(new SlotChange.Drop(slot.Name));
@@ -85,10 +107,17 @@ internal static class SlotsDuty
         // Whoever leads next is to have the slots of absent members too. The primary does not make them again: an operator who has dropped
         // one there needs the disk.
         var missing = sql.InRecovery ? wanted.Keys.Union(absent) : wanted.Keys;
-        changes.AddRange(missing.Where(name => !present.ContainsKey(name)).Select(name => new SlotChange.CreatePhysical(name)));
+        changes.AddRange(
+            missing.Where(name => !present.ContainsKey(name)).Select(name => new SlotChange.CreatePhysical(name))
+        );
         foreach (var (name, user) in wanted)
         {
-            if (present.TryGetValue(name, out var slot) && slot is { Active: false, IsLost: false, HasXmin: false } && !user.IsUsedHere && user.Passed > slot.Restart)
+            if (
+                present.TryGetValue(name, out var slot)
+                && slot is { Active: false, IsLost: false, HasXmin: false }
+                && !user.IsUsedHere
+                && user.Passed > slot.Restart
+            )
             {
                 changes.Add(new SlotChange.Advance(name, user.Passed));
             }
@@ -109,10 +138,12 @@ internal static class SlotsDuty
         return
         [
             .. from slot in sql.Slots
-               where slot is { IsPhysical: true, Active: false, IsLost: false, HasXmin: false, Restart.IsKnown: true } && wanted.GetValueOrDefault(slot.Name) is { IsUsedHere: false }
-               let to = SlotPositions.Here(sql, v.State.Failsafe.Passed.GetValueOrDefault(slot.Name))
-               where to > slot.Restart
-               select new SlotChange.Advance(slot.Name, to),
+            where
+                slot is { IsPhysical: true, Active: false, IsLost: false, HasXmin: false, Restart.IsKnown: true }
+                && wanted.GetValueOrDefault(slot.Name) is { IsUsedHere: false }
+            let to = SlotPositions.Here(sql, v.State.Failsafe.Passed.GetValueOrDefault(slot.Name))
+            where to > slot.Restart
+            select new SlotChange.Advance(slot.Name, to),
         ];
     }
 
@@ -128,9 +159,15 @@ internal static class SlotsDuty
     /// his own affair.
     /// </summary>
     private static bool IsUselessLogical(NodeView v, SqlReading.Answered sql, ClusterState cluster, SlotReading slot) =>
-        !slot.IsPhysical && !slot.Active && MayDrop(v, cluster, slot) && (slot.IsFailover
-            ? slot.BlocksSynchronization && v.LeaderIsAnother()
-            : v.Settings.PermanentSlots.Any(wanted => !wanted.IsPhysical) && (slot.IsLost || !WantedSlots.Logical(v, sql, cluster).Any(slot.Is)));
+        !slot.IsPhysical
+        && !slot.Active
+        && MayDrop(v, cluster, slot)
+        && (
+            slot.IsFailover
+                ? slot.BlocksSynchronization && v.LeaderIsAnother()
+                : v.Settings.PermanentSlots.Any(wanted => !wanted.IsPhysical)
+                    && (slot.IsLost || !WantedSlots.Logical(v, sql, cluster).Any(slot.Is))
+        );
 
     private static bool MayDrop(NodeView v, ClusterState cluster, SlotReading slot) =>
         !v.Paused() && cluster.Leader is not null && !v.Settings.KeptSlots.Any(slot.Fits);

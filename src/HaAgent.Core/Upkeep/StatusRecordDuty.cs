@@ -12,7 +12,13 @@ internal static class StatusRecordDuty
 {
     public static Duty? Due(NodeView v)
     {
-        if (!v.HasLease() || !v.HasKey() || v.Sql() is not { Position.IsKnown: true } sql || (sql.InRecovery && !v.LeadsStandbyCluster()) || v.Job is not null)
+        if (
+            !v.HasLease()
+            || !v.HasKey()
+            || v.Sql() is not { Position.IsKnown: true } sql
+            || (sql.InRecovery && !v.LeadsStandbyCluster())
+            || v.Job is not null
+        )
         {
             return null;
         }
@@ -39,14 +45,20 @@ internal static class StatusRecordDuty
 
     /// <summary>The highest position that each member has flushed. An entry outlasts the member's connection.</summary>
     private static Dictionary<string, Lsn> Flushed(
-        NodeView v, SqlReading.Answered sql, ClusterState cluster, IEnumerable<KeyValuePair<string, Lsn>> before)
+        NodeView v,
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        IEnumerable<KeyValuePair<string, Lsn>> before
+    )
     {
         var flushed = new Dictionary<string, Lsn>(before, StringComparer.Ordinal);
         Raise(v.Self.Value, sql.Flushed);
         foreach (var name in cluster.Members.Where(member => member.Name != v.Self).Select(member => member.Name.Value))
         {
-            if (StandbyTrust.SendersNamed(sql, name) is [var sender]
-                && StandbyTrust.Mismatch(sql, name, v.Settings.UseSlots) is null)
+            if (
+                StandbyTrust.SendersNamed(sql, name) is [var sender]
+                && StandbyTrust.Mismatch(sql, name, v.Settings.UseSlots) is null
+            )
             {
                 Raise(name, Lsn.Min(sender.Flushed, sql.Flushed));
             }

@@ -15,7 +15,14 @@ namespace HaAgent.Core.Upkeep;
 /// Carries out the plan of synchronous replication, one step at a time. Beside the other upkeep, for a disk that hangs there must not keep clients waiting
 /// that have lost a standby.
 /// </summary>
-internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode node, Background background, TimeProvider clock, ILogger logger)
+internal sealed class SyncKeeper(
+    IDcs dcs,
+    IPostgresServer postgres,
+    LiveNode node,
+    Background background,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     /// <summary>What refuses a step is not helped by a storm.</summary>
     private static readonly TimeSpan FailurePause = TimeSpan.FromMilliseconds(500);
@@ -37,9 +44,11 @@ internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode no
         if (SyncView.Next(v) is { } change)
         {
             _warnings.Expect(v, change);
-            node.Apply(change is SyncView.Change.OfNames { Text: var names }
-                ? new SyncStepBegan(Overwrites: null, v.Sql() is { InRecovery: false } ? names : null)
-                : new SyncStepBegan(v.Cluster?.Sync.Version));
+            node.Apply(
+                change is SyncView.Change.OfNames { Text: var names }
+                    ? new SyncStepBegan(Overwrites: null, v.Sql() is { InRecovery: false } ? names : null)
+                    : new SyncStepBegan(v.Cluster?.Sync.Version)
+            );
             background.Run(CarryOutAsync(v, change));
         }
     }
@@ -113,16 +122,24 @@ internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LiveNode no
     {
         for (var mayArrive = false; ; await Task.Delay(FailurePause, clock))
         {
-            var notAfter = Instant.Min(Instant.Now(clock) + v.Settings.RetryTimeout, node.State.Leadership.Authority.FenceAt);
+            var notAfter = Instant.Min(
+                Instant.Now(clock) + v.Settings.RetryTimeout,
+                node.State.Leadership.Authority.FenceAt
+            );
 
             // An exception does not show that the request was never sent.
             var outcome = await background.Faults.EvaluateAsync(
                 Activity,
                 () => dcs.WriteWhileLeadingAsync(DcsRecord.Sync, value, over, notAfter, CancellationToken.None),
-                WriteOutcome.Unknown);
+                WriteOutcome.Unknown
+            );
             Complain(outcome);
             mayArrive |= outcome == WriteOutcome.Unknown;
-            if (outcome is WriteOutcome.Written or WriteOutcome.Refused || !mayArrive || !node.State.Leadership.IsUnbroken)
+            if (
+                outcome is WriteOutcome.Written or WriteOutcome.Refused
+                || !mayArrive
+                || !node.State.Leadership.IsUnbroken
+            )
             {
                 return outcome == WriteOutcome.Written;
             }

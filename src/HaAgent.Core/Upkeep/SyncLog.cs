@@ -7,17 +7,33 @@ namespace HaAgent.Core.Upkeep;
 /// <summary>Log lines about synchronous replication.</summary>
 internal static partial class SyncLog
 {
-    [LoggerMessage(EventId = 2070, Level = LogLevel.Information, Message = "Setting leader to {Leader}, quorum to {Quorum} of ({Standbys})")]
+    [LoggerMessage(
+        EventId = 2070,
+        Level = LogLevel.Information,
+        Message = "Setting leader to {Leader}, quorum to {Quorum} of ({Standbys})"
+    )]
     public static partial void Assigned(ILogger logger, NodeName leader, int quorum, string standbys);
 
-    [LoggerMessage(EventId = 2071, Level = LogLevel.Warning, Message = "/sync was not written ({Outcome}): who is synchronous is planned anew")]
+    [LoggerMessage(
+        EventId = 2071,
+        Level = LogLevel.Warning,
+        Message = "/sync was not written ({Outcome}): who is synchronous is planned anew"
+    )]
     public static partial void SyncNotWritten(ILogger logger, WriteOutcome outcome);
 
-    [LoggerMessage(EventId = 2072, Level = LogLevel.Warning, Message = "synchronous_standby_names could not be changed: {Detail}")]
+    [LoggerMessage(
+        EventId = 2072,
+        Level = LogLevel.Warning,
+        Message = "synchronous_standby_names could not be changed: {Detail}"
+    )]
     public static partial void NamesNotSet(ILogger logger, string detail);
 
     /// <summary>Mode <c>on</c>: each of them has every commit.</summary>
-    [LoggerMessage(EventId = 2073, Level = LogLevel.Information, Message = "Synchronous standby status assigned to [{Standbys}]")]
+    [LoggerMessage(
+        EventId = 2073,
+        Level = LogLevel.Information,
+        Message = "Synchronous standby status assigned to [{Standbys}]"
+    )]
     public static partial void StatusAssigned(ILogger logger, string standbys);
 
     [LoggerMessage(EventId = 2074, Level = LogLevel.Information, Message = "Enabled synchronous replication")]
@@ -26,26 +42,53 @@ internal static partial class SyncLog
     [LoggerMessage(EventId = 2075, Level = LogLevel.Information, Message = "Disabled synchronous replication")]
     public static partial void Disabled(ILogger logger);
 
-    [LoggerMessage(EventId = 2076, Level = LogLevel.Warning, Message = "No active replication connections from Patroni members and synchronous_mode_strict is requested. Commits will be delayed.")]
+    [LoggerMessage(
+        EventId = 2076,
+        Level = LogLevel.Warning,
+        Message = "No active replication connections from Patroni members and synchronous_mode_strict is requested. Commits will be delayed."
+    )]
     public static partial void CommitsDelayed(ILogger logger);
 
-    [LoggerMessage(EventId = 2077, Level = LogLevel.Information, Message = "Synchronous replication key updated by someone else.")]
+    [LoggerMessage(
+        EventId = 2077,
+        Level = LogLevel.Information,
+        Message = "Synchronous replication key updated by someone else."
+    )]
     public static partial void WrittenByAnother(ILogger logger);
 
-    [LoggerMessage(EventId = 2078, Level = LogLevel.Warning, Message = "The synchronous standby {Standby} is connected and has confirmed nothing for 10 s. Commits that wait for it go on when another standby takes its place")]
+    [LoggerMessage(
+        EventId = 2078,
+        Level = LogLevel.Warning,
+        Message = "The synchronous standby {Standby} is connected and has confirmed nothing for 10 s. Commits that wait for it go on when another standby takes its place"
+    )]
     public static partial void StandbyStalled(ILogger logger, string standby);
 
-    [LoggerMessage(EventId = 2079, Level = LogLevel.Warning, Message = "Commits are less protected than the settings ask for: {Shortfall}")]
+    [LoggerMessage(
+        EventId = 2079,
+        Level = LogLevel.Warning,
+        Message = "Commits are less protected than the settings ask for: {Shortfall}"
+    )]
     public static partial void TooFewStandbys(ILogger logger, string shortfall);
 
-    [LoggerMessage(EventId = 2080, Level = LogLevel.Warning, Message = "/sync names the standby {Standby}, which is not a member of the cluster now. The leader will remove it from /sync when that is safe")]
+    [LoggerMessage(
+        EventId = 2080,
+        Level = LogLevel.Warning,
+        Message = "/sync names the standby {Standby}, which is not a member of the cluster now. The leader will remove it from /sync when that is safe"
+    )]
     public static partial void StandbyIsNoMember(ILogger logger, string standby);
 
-    [LoggerMessage(EventId = 2082, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 2082,
+        Level = LogLevel.Warning,
         Message = "A name cannot be used as a synchronous standby: {Problem}. Give each other replication client an "
-            + "application_name of its own")]
+            + "application_name of its own"
+    )]
     public static partial void Distrusted(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 2081, Level = LogLevel.Warning, Message = "Somebody else has changed /sync, which only the leader should write. The leader will correct what is wrong there. It is now: {Content}")]
+    [LoggerMessage(
+        EventId = 2081,
+        Level = LogLevel.Warning,
+        Message = "Somebody else has changed /sync, which only the leader should write. The leader will correct what is wrong there. It is now: {Content}"
+    )]
     public static partial void Edited(ILogger logger, string content);
 }

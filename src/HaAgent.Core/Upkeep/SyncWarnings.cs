@@ -54,25 +54,47 @@ internal sealed class SyncWarnings(ILogger logger)
     {
         if (change is not SyncView.Change.OfNames)
         {
-            _expected.Add(Describe(change is SyncView.Change.OfSync sync ? new(v.Self, sync.Quorum, sync.Standbys, default) : SyncState.Off));
+            _expected.Add(
+                Describe(
+                    change is SyncView.Change.OfSync sync
+                        ? new(v.Self, sync.Quorum, sync.Standbys, default)
+                        : SyncState.Off
+                )
+            );
         }
     }
 
-    private static string? NoMember(NodeView v, ClusterState cluster) => v.HasLease()
-        ? cluster.Sync.Voters.FirstOrDefault(name => !cluster.Members.Any(member => string.Equals(member.Name.Value, name, StringComparison.OrdinalIgnoreCase)))
-        : null;
+    private static string? NoMember(NodeView v, ClusterState cluster) =>
+        v.HasLease()
+            ? cluster.Sync.Voters.FirstOrDefault(name =>
+                !cluster.Members.Any(member =>
+                    string.Equals(member.Name.Value, name, StringComparison.OrdinalIgnoreCase)
+                )
+            )
+            : null;
 
-    private static string Describe(SyncState sync) => sync is { IsActive: true, IsUnreadable: false }
-        ? string.Create(CultureInfo.InvariantCulture, $"leader {sync.Leader}, quorum {sync.Quorum}, standbys [{string.Join(',', sync.Voters.Order(StringComparer.Ordinal))}]")
-        : "empty or invalid";
+    private static string Describe(SyncState sync) =>
+        sync is { IsActive: true, IsUnreadable: false }
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"leader {sync.Leader}, quorum {sync.Quorum}, standbys [{string.Join(',', sync.Voters.Order(StringComparer.Ordinal))}]"
+            )
+            : "empty or invalid";
 
     /// <summary>Null also when commits wait for a standby: that is told in other words.</summary>
     private static string? TooFew(NodeView v, ClusterState cluster)
     {
-        var (wanted, fit) = (v.Settings.Sync.NodeCount, cluster.Members.Count(member => member.Name != v.Self && SyncCandidates.MayBeSynchronous(member)));
+        var (wanted, fit) = (
+            v.Settings.Sync.NodeCount,
+            cluster.Members.Count(member => member.Name != v.Self && SyncCandidates.MayBeSynchronous(member))
+        );
         return fit >= wanted || (fit == 0 && v.Settings.Sync.IsStrict) ? null
-            : fit == 0 ? "synchronous_mode is on, but no member can be a synchronous standby, so new rows are on this host only"
-            : string.Create(CultureInfo.InvariantCulture, $"synchronous_node_count is {wanted}, but only {fit} of the members can be synchronous, so commits wait for fewer standbys");
+            : fit == 0
+                ? "synchronous_mode is on, but no member can be a synchronous standby, so new rows are on this host only"
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"synchronous_node_count is {wanted}, but only {fit} of the members can be synchronous, so commits wait for fewer standbys"
+            );
     }
 
     /// <summary>A member that restarts, or that has just handed over, is missing for a moment. That is no reason to wake anybody.</summary>
@@ -88,8 +110,14 @@ internal sealed class SyncWarnings(ILogger logger)
 
     private void LookForEdits(NodeView v)
     {
-        var now = v.Settings.Sync.IsOn && v.HasLease() && v.HasKey() && v.State.Store.Rollback is null
-            && v.Cluster is { } cluster ? Describe(cluster.Sync) : null;
+        var now =
+            v.Settings.Sync.IsOn
+            && v.HasLease()
+            && v.HasKey()
+            && v.State.Store.Rollback is null
+            && v.Cluster is { } cluster
+                ? Describe(cluster.Sync)
+                : null;
         if (now is not null && _seen is not null && now != _seen)
         {
             if (!_expected.Contains(now))

@@ -52,29 +52,50 @@ internal static class Trouble
     {
         var (server, isDown) = (v.State.Server, !v.Running());
         return v.LeaderIsAnother() && v.HasLeftHistory() && !Repair.IsAllowed(v) && !v.Paused()
-                ? v.State.Lineage is { State: RewindState.Failed, HasTwin: false }
-                    ? "pg_rewind has failed, and the settings forbid to remove its data: haagentctl reinit replaces it"
-                    : "its data has left the history of the leader, and the settings forbid the repair: haagentctl reinit replaces it"
+            ? v.State.Lineage is { State: RewindState.Failed, HasTwin: false }
+                ? "pg_rewind has failed, and the settings forbid to remove its data: haagentctl reinit replaces it"
+                : "its data has left the history of the leader, and the settings forbid the repair: haagentctl reinit replaces it"
             : isDown && server.FailedCopies.Count is > 0 and var count
-                ? string.Create(CultureInfo.InvariantCulture, $"no copy of the cluster could be made in {count} {(count == 1 ? "try" : "tries")}: {LogSays}")
-            : isDown && HasRepairFailedSinceStop(v)
+                ? string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"no copy of the cluster could be made in {count} {(count == 1 ? "try" : "tries")}: {LogSays}"
+                )
+                : isDown
+                && HasRepairFailedSinceStop(v)
                 && v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed
-                ? $"its data could not yet be brought back to the history of the leader: {LogSays}"
-            : server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(v) ? $"it was a primary, and its history cannot be compared with the leader's: {LogSays}"
-            : isDown && server.StartFailed is not null ? $"PostgreSQL does not start: {LogSays}"
-            : v.State.Starvation is { } starved && v.At >= starved.Since + v.Settings.Ttl && v.Sql() is not { ReplicationState: "streaming" }
-                ? $"no WAL has arrived after {starved.Position}: the log of its PostgreSQL says why. If that WAL was removed, haagentctl reinit makes a new copy"
-            : SyncView.AreCommitsDelayed(v) == true ? "commits wait: no synchronous standby is there to confirm them, and synchronous_mode_strict is on"
-            : WhyNotLead.Barred(v) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } barred ? ReasonText.Render(v.Self, barred, paused: false)
-            : v.Sql()?.Slots.FirstOrDefault(slot => slot.Name == v.State.UpkeepDone.SlotThatFillsDisk) is { } large
-                ? $"the replication slot {large.Name} keeps more WAL than there is room left on the disk: let its reader catch up, or make room"
-            : v.HasLease() && v.State.UpkeepDone.StandbyShortfall is { } shortfall ? shortfall
-            : OfLogicalSlots(v);
+                    ? $"its data could not yet be brought back to the history of the leader: {LogSays}"
+                    : server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(v)
+                        ? $"it was a primary, and its history cannot be compared with the leader's: {LogSays}"
+                        : isDown && server.StartFailed is not null
+                            ? $"PostgreSQL does not start: {LogSays}"
+                            : v.State.Starvation is { } starved
+                            && v.At >= starved.Since + v.Settings.Ttl
+                            && v.Sql() is not { ReplicationState: "streaming" }
+                                ? $"no WAL has arrived after {starved.Position}: the log of its PostgreSQL says why. If that WAL was removed, haagentctl reinit makes a new copy"
+                                : SyncView.AreCommitsDelayed(v) == true
+                                    ? "commits wait: no synchronous standby is there to confirm them, and synchronous_mode_strict is on"
+                                    : WhyNotLead.Barred(v)
+                                        is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } barred
+                                        ? ReasonText.Render(v.Self, barred, paused: false)
+                                        : v.Sql()
+                                            ?.Slots.FirstOrDefault(slot =>
+                                                slot.Name == v.State.UpkeepDone.SlotThatFillsDisk
+                                            )
+                                            is { } large
+                                            ? $"the replication slot {large.Name} keeps more WAL than there is room left on the disk: let its reader catch up, or make room"
+                                            : v.HasLease() && v.State.UpkeepDone.StandbyShortfall is { } shortfall
+                                                ? shortfall
+                                                : OfLogicalSlots(v);
     }
 
     private static string? OfLogicalSlots(NodeView v)
     {
-        if (!v.Settings.UseSlots || v.Settings.PermanentSlots.IsEmpty || v.Sql() is not { } sql || v.Cluster is not { } cluster)
+        if (
+            !v.Settings.UseSlots
+            || v.Settings.PermanentSlots.IsEmpty
+            || v.Sql() is not { } sql
+            || v.Cluster is not { } cluster
+        )
         {
             return null;
         }
@@ -87,7 +108,12 @@ internal static class Trouble
         }
 
         var refused = v.State.UpkeepDone.SlotsRefused;
-        return WantedSlots.Logical(v, sql, cluster).FirstOrDefault(slot => refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)) is { } missing
+        return WantedSlots
+                .Logical(v, sql, cluster)
+                .FirstOrDefault(slot =>
+                    refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
+                )
+                is { } missing
                 ? $"the logical slot {missing.Name} cannot be made here: {LogSays}"
             : v.HasLease() && WantedSlots.NamedLikeMembers(v, cluster).FirstOrDefault() is { } taken
                 ? $"the logical slot {taken} is not made, because the slot of a member has that name: choose another name under slots"

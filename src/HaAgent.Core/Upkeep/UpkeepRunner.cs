@@ -14,7 +14,15 @@ namespace HaAgent.Core.Upkeep;
 
 /// <summary>Does the upkeep that is due, beside the turns and never in their way: one round at a time.</summary>
 internal sealed class UpkeepRunner(
-    IDcs dcs, IPostgresServer postgres, IPeers peers, Announcer announcer, LiveNode node, Background background, TimeProvider clock, ILogger logger)
+    IDcs dcs,
+    IPostgresServer postgres,
+    IPeers peers,
+    Announcer announcer,
+    LiveNode node,
+    Background background,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     private static readonly TimeSpan CheckpointLimit = TimeSpan.FromMinutes(30);
 
@@ -98,7 +106,14 @@ internal sealed class UpkeepRunner(
             case Duty.WriteMember member:
                 var written = await dcs.WriteMemberAsync(member.Json, budget, limit);
                 Report(duty, written);
-                node.Apply(new MemberRecordWritten(member.Json, written == WriteOutcome.Written, v.State.Leadership.StoreTiming, v.At));
+                node.Apply(
+                    new MemberRecordWritten(
+                        member.Json,
+                        written == WriteOutcome.Written,
+                        v.State.Leadership.StoreTiming,
+                        v.At
+                    )
+                );
                 break;
             case Duty.KeepSession:
                 Report(duty, await dcs.KeepSessionAsync(budget, limit));
@@ -110,7 +125,13 @@ internal sealed class UpkeepRunner(
                 break;
             case Duty.WriteFailsafe failsafe:
                 node.Apply(new FailsafeBeingListed());
-                var listed = await dcs.WriteWhileLeadingAsync(DcsRecord.Failsafe, failsafe.Json, failsafe.Over, budget, limit);
+                var listed = await dcs.WriteWhileLeadingAsync(
+                    DcsRecord.Failsafe,
+                    failsafe.Json,
+                    failsafe.Over,
+                    budget,
+                    limit
+                );
                 Report(duty, listed);
                 node.Apply(new FailsafeListed(listed == WriteOutcome.Written ? failsafe.Members : null));
                 break;
@@ -165,7 +186,8 @@ internal sealed class UpkeepRunner(
         var done = await background.Faults.EvaluateAsync(
             duty.Name,
             () => postgres.CheckpointAsync(CheckpointLimit, CancellationToken.None),
-            StepResult.InternalError);
+            StepResult.InternalError
+        );
         await background.Faults.BackOffAsync(duty.Name);
         Report(duty, done);
         node.Report(new CheckpointEnded(done.Done));

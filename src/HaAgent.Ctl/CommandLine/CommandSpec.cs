@@ -36,13 +36,14 @@ internal sealed record ArgumentSpec(string Name, ArgumentCount Count)
     /// <summary>The words that are allowed; empty: any.</summary>
     public string[] Choices { get; init; } = [];
 
-    public string Metavar => Count switch
-    {
-        ArgumentCount.One => Name,
-        ArgumentCount.OneOrNone => $"[{Name}]",
-        ArgumentCount.Any => $"[{Name}]...",
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    public string Metavar =>
+        Count switch
+        {
+            ArgumentCount.One => Name,
+            ArgumentCount.OneOrNone => $"[{Name}]",
+            ArgumentCount.Any => $"[{Name}]...",
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 }
 
 /// <summary>A command's words: what it is called and what it takes.</summary>

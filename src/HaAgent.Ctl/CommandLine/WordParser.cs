@@ -103,7 +103,14 @@ internal sealed class WordParser
             throw Error($"Option '{name}' does not take a value.");
         }
 
-        _given.Add((option, equals >= 0 ? word[(equals + 1)..] : option.TakesValue ? NextWord(name) : null));
+        _given.Add(
+            (
+                option,
+                equals >= 0 ? word[(equals + 1)..]
+                : option.TakesValue ? NextWord(name)
+                : null
+            )
+        );
     }
 
     /// <summary><c>-Wt</c> are two flags, <c>-fjson</c> is an option and its value.</summary>
@@ -133,10 +140,12 @@ internal sealed class WordParser
     {
         var fault = option.Kind switch
         {
-            OptionKind.Integer when !long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) =>
+            OptionKind.Integer
+                when !long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) =>
                 $"'{value}' is not a valid integer.",
-            OptionKind.Number when !double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-                || !double.IsFinite(number) => $"'{value}' is not a valid float.",
+            OptionKind.Number
+                when !double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+                    || !double.IsFinite(number) => $"'{value}' is not a valid float.",
             OptionKind.Choice when !option.Choices.Contains(value) => NotOneOf(value, option.Choices),
             _ => null,
         };
@@ -154,9 +163,10 @@ internal sealed class WordParser
         var behind = specs.Reverse().TakeWhile(argument => argument.Count == ArgumentCount.One).Count();
         foreach (var argument in specs)
         {
-            var taken = argument.Count == ArgumentCount.Any
-                ? _arguments[next..Math.Max(next, _arguments.Count - behind)]
-                : [.. _arguments.Skip(next).Take(1)];
+            var taken =
+                argument.Count == ArgumentCount.Any
+                    ? _arguments[next..Math.Max(next, _arguments.Count - behind)]
+                    : [.. _arguments.Skip(next).Take(1)];
             if (taken.Count == 0 && argument.Count == ArgumentCount.One)
             {
                 throw Error($"Missing argument '{argument.Name}'.");

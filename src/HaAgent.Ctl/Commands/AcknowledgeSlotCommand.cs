@@ -8,20 +8,22 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
 {
     private static readonly ArgumentSpec Slot = new("SLOT_NAME", ArgumentCount.One);
 
-    public override CommandSpec Spec { get; } = new(
-        "acknowledge-slot",
-        "Acknowledge that a logical slot was recreated.",
-        [CommonOptions.Cluster, Slot],
-        [CommonOptions.Help])
-    {
-        Topic = CommandTopic.Servers,
-        Details =
-        [
-            "The consumer of a recreated slot may have missed changes. The list command, the log and a metric report "
-                + "the slot until you acknowledge it. Resynchronize the consumer first.",
-        ],
-        Examples = [new("acknowledge-slot batman reports", "Stop reporting the slot reports.")],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "acknowledge-slot",
+            "Acknowledge that a logical slot was recreated.",
+            [CommonOptions.Cluster, Slot],
+            [CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Servers,
+            Details =
+            [
+                "The consumer of a recreated slot may have missed changes. The list command, the log and a metric report "
+                    + "the slot until you acknowledge it. Resynchronize the consumer first.",
+            ],
+            Examples = [new("acknowledge-slot batman reports", "Stop reporting the slot reports.")],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
@@ -31,7 +33,8 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         if (!recreated.Contains(slot))
         {
             throw new CtlException(
-                $"Slot {slot} is not reported as recreated in cluster {name}: see the list command.");
+                $"Slot {slot} is not reported as recreated in cluster {name}: see the list command."
+            );
         }
 
         var rest = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
@@ -39,7 +42,8 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(
-                "The DCS did not confirm the acknowledgement: see the list command, then try again.");
+                "The DCS did not confirm the acknowledgement: see the list command, then try again."
+            );
         }
 
         ctl.Terminal.Line($"Success: acknowledged that slot {slot} was recreated");

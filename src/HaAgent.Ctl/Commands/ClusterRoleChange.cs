@@ -37,13 +37,17 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
 
         if (ClusterConfig.Of(cluster).IsPaused)
         {
-            throw new CtlException($"Maintenance mode is on, and no member changes its role in it. End it first: {ctl.Program} resume");
+            throw new CtlException(
+                $"Maintenance mode is on, and no member changes its role in it. End it first: {ctl.Program} resume"
+            );
         }
 
         ctl.Terminal.Line("Current cluster topology");
         ctl.Terminal.Out.Write(MemberTable.Render(cluster, name));
-        if (!args.Has(CommonOptions.Force)
-            && !await ctl.Prompts.ConfirmAsync($"Are you sure you want to {verb} {name} cluster?", stop))
+        if (
+            !args.Has(CommonOptions.Force)
+            && !await ctl.Prompts.ConfirmAsync($"Are you sure you want to {verb} {name} cluster?", stop)
+        )
         {
             throw new CtlException($"Aborted cluster {Noun}");
         }
@@ -60,7 +64,12 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
     }
 
     private async Task SendAsync(
-        IClusterStore store, Member leader, string name, JsonObject? standby, CancellationToken stop)
+        IClusterStore store,
+        Member leader,
+        string name,
+        JsonObject? standby,
+        CancellationToken stop
+    )
     {
         var body = new JsonObject { ["standby_cluster"] = standby };
         var answer = await ctl.Api.SendAsync(HttpMethod.Patch, leader, "config", body, MemberApi.Promptly, stop);
@@ -68,7 +77,10 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
         {
             ApiAnswer.Answered { Code: 200 } => null,
             ApiAnswer.Answered denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(store, body, stop),
-            ApiAnswer.Answered(var code, var text) => string.Create(CultureInfo.InvariantCulture, $"status code={code}, ({text})"),
+            ApiAnswer.Answered(var code, var text) => string.Create(
+                CultureInfo.InvariantCulture,
+                $"status code={code}, ({text})"
+            ),
             ApiAnswer.Unreachable(var why) => why,
             ApiAnswer.Silent silent => $"{silent.Why}: see show-config",
             _ => throw new System.Diagnostics.UnreachableException(),
@@ -113,13 +125,19 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
             var cluster = await store.ReadAsync(stop);
             var leader = cluster.LeaderMember;
             var previous = cluster.Find(before.Name);
-            if (leader is { IsRunning: true } && leader.Role == targetRole && (!IsDemotion || previous is { IsRunning: true }))
+            if (
+                leader is { IsRunning: true }
+                && leader.Role == targetRole
+                && (!IsDemotion || previous is { IsRunning: true })
+            )
             {
                 ctl.Terminal.Line($"{ctl.Timestamp()} cluster is successfully {verb}d");
                 return;
             }
 
-            ctl.Terminal.Line($"{ctl.Timestamp()} {Progress(leader, IsDemotion && leader?.Name != before.Name ? previous : null)}");
+            ctl.Terminal.Line(
+                $"{ctl.Timestamp()} {Progress(leader, IsDemotion && leader?.Name != before.Name ? previous : null)}"
+            );
             await ctl.Terminal.Out.FlushAsync(stop);
         }
     }
@@ -127,7 +145,8 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
     private static string Progress(Member? leader, Member? previous)
     {
         var role = leader?.Role is { Length: > 0 } known ? known : "None";
-        var progress = $"cluster is unlocked: {leader is null}, leader role: {role}, leader state: {leader?.State ?? "None"}";
+        var progress =
+            $"cluster is unlocked: {leader is null}, leader role: {role}, leader state: {leader?.State ?? "None"}";
         return previous is null ? progress : $"{progress}, previous leader state: '{previous.State}'";
     }
 }

@@ -7,31 +7,44 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>demote-cluster</c>: the cluster follows another one.</summary>
 internal sealed class DemoteClusterCommand : CtlCommand
 {
-    private static readonly OptionSpec Host = new(["--host"], OptionKind.Text, "Address of the cluster to replicate from.");
+    private static readonly OptionSpec Host = new(
+        ["--host"],
+        OptionKind.Text,
+        "Address of the cluster to replicate from."
+    );
 
     private static readonly OptionSpec Port = new(["--port"], OptionKind.Integer, "Its port.", "INTEGER");
 
-    private static readonly OptionSpec RestoreCommand =
-        new(["--restore-command"], OptionKind.Text, "Fetches its WAL from an archive.", "COMMAND");
+    private static readonly OptionSpec RestoreCommand = new(
+        ["--restore-command"],
+        OptionKind.Text,
+        "Fetches its WAL from an archive.",
+        "COMMAND"
+    );
 
-    private static readonly OptionSpec Slot =
-        new(["--primary-slot-name"], OptionKind.Text, "The replication slot to use there.", "NAME");
+    private static readonly OptionSpec Slot = new(
+        ["--primary-slot-name"],
+        OptionKind.Text,
+        "The replication slot to use there.",
+        "NAME"
+    );
 
-    public override CommandSpec Spec { get; } = new("demote-cluster", "Make a cluster the standby of another one.",
-        [CommonOptions.OptionalCluster],
-        [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Help])
-    {
-        Topic = CommandTopic.Lead,
-        Details =
-        [
-            "The leader becomes a standby leader, which replicates from the given address or archive. Needs one "
-                + "of --host, --port and --restore-command.",
-        ],
-        Examples =
-        [
-            new("demote-cluster batman --host 10.0.1.1 --port 5432", "Follow that server."),
-        ],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "demote-cluster",
+            "Make a cluster the standby of another one.",
+            [CommonOptions.OptionalCluster],
+            [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Lead,
+            Details =
+            [
+                "The leader becomes a standby leader, which replicates from the given address or archive. Needs one "
+                    + "of --host, --port and --restore-command.",
+            ],
+            Examples = [new("demote-cluster batman --host 10.0.1.1 --port 5432", "Follow that server.")],
+        };
 
     public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
@@ -48,9 +61,10 @@ internal sealed class DemoteClusterCommand : CtlCommand
 
         if (args.Text(Port) is { } port)
         {
-            standby["port"] = ushort.TryParse(port, CultureInfo.InvariantCulture, out var number) && number > 0
-                ? (int)number
-                : throw new CtlException($"--port is {port}: give a number from 1 to 65535");
+            standby["port"] =
+                ushort.TryParse(port, CultureInfo.InvariantCulture, out var number) && number > 0
+                    ? (int)number
+                    : throw new CtlException($"--port is {port}: give a number from 1 to 65535");
         }
 
         if (args.Text(RestoreCommand) is { } command)

@@ -13,35 +13,66 @@ internal sealed class EditConfigCommand : CtlCommand
     private static readonly OptionSpec Quiet = new(["--quiet", "-q"], OptionKind.Flag, "Do not show changes.");
 
     private static readonly OptionSpec Set = new(
-        ["--set", "-s"], OptionKind.Text, "Set a.b.c=value. Can be given several times.", "NAME=VALUE");
+        ["--set", "-s"],
+        OptionKind.Text,
+        "Set a.b.c=value. Can be given several times.",
+        "NAME=VALUE"
+    );
 
     private static readonly OptionSpec Parameter = new(
-        ["--pg", "-p"], OptionKind.Text, "Set a PostgreSQL parameter, name=value. Short for -s postgresql.parameters.name=value.",
-        "NAME=VALUE");
+        ["--pg", "-p"],
+        OptionKind.Text,
+        "Set a PostgreSQL parameter, name=value. Short for -s postgresql.parameters.name=value.",
+        "NAME=VALUE"
+    );
 
     private static readonly OptionSpec ApplyFile = new(
-        ["--apply"], OptionKind.Text, "Lay a YAML file over the configuration; - is stdin.", "FILE");
+        ["--apply"],
+        OptionKind.Text,
+        "Lay a YAML file over the configuration; - is stdin.",
+        "FILE"
+    );
 
     private static readonly OptionSpec ReplaceFile = new(
-        ["--replace"], OptionKind.Text, "Take a YAML file for the configuration; - is stdin.", "FILE");
+        ["--replace"],
+        OptionKind.Text,
+        "Take a YAML file for the configuration; - is stdin.",
+        "FILE"
+    );
 
-    public override CommandSpec Spec { get; } = new("edit-config", "Edit the dynamic configuration.",
-        [CommonOptions.OptionalCluster],
-        [CommonOptions.Group, Quiet, Set, Parameter, ApplyFile, ReplaceFile, CommonOptions.Force, CommonOptions.Help])
-    {
-        Topic = CommandTopic.Settings,
-        Details =
-        [
-            "Without -s, -p, --apply and --replace it opens an editor. The change is shown and asked about, and "
-                + "written only if nobody else has changed the configuration meanwhile. Members take it within "
-                + "loop_wait.",
-        ],
-        Examples =
-        [
-            new("edit-config batman", "In $EDITOR."),
-            new("edit-config batman -p max_connections=200 -s ttl=20", "Without an editor. A value of null takes a setting away."),
-        ],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "edit-config",
+            "Edit the dynamic configuration.",
+            [CommonOptions.OptionalCluster],
+            [
+                CommonOptions.Group,
+                Quiet,
+                Set,
+                Parameter,
+                ApplyFile,
+                ReplaceFile,
+                CommonOptions.Force,
+                CommonOptions.Help,
+            ]
+        )
+        {
+            Topic = CommandTopic.Settings,
+            Details =
+            [
+                "Without -s, -p, --apply and --replace it opens an editor. The change is shown and asked about, and "
+                    + "written only if nobody else has changed the configuration meanwhile. Members take it within "
+                    + "loop_wait.",
+            ],
+            Examples =
+            [
+                new("edit-config batman", "In $EDITOR."),
+                new(
+                    "edit-config batman -p max_connections=200 -s ttl=20",
+                    "Without an editor. A value of null takes a setting away."
+                ),
+            ],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
@@ -55,7 +86,8 @@ internal sealed class EditConfigCommand : CtlCommand
         if (SecretMask.Restore(after, before) is { } masked)
         {
             throw new CtlException(
-                $"{masked} contains {SecretMask.Text}, which GET /config shows for a secret. Give the real value.");
+                $"{masked} contains {SecretMask.Text}, which GET /config shows for a secret. Give the real value."
+            );
         }
 
         await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop);
@@ -83,7 +115,12 @@ internal sealed class EditConfigCommand : CtlCommand
     }
 
     private static async Task<JsonObject> EditAsync(
-        CtlContext ctl, ParsedArguments args, string name, JsonObject before, CancellationToken stop)
+        CtlContext ctl,
+        ParsedArguments args,
+        string name,
+        JsonObject before,
+        CancellationToken stop
+    )
     {
         if (!args.Has(Set) && !args.Has(Parameter) && !args.Has(ApplyFile) && !args.Has(ReplaceFile))
         {
@@ -111,7 +148,8 @@ internal sealed class EditConfigCommand : CtlCommand
     private static async Task<JsonObject> ReadAsync(CtlContext ctl, string file, CancellationToken stop) =>
         Map(await OperatorFile.ReadAsync(ctl, file, stop), file == "-" ? "stdin" : file);
 
-    private static JsonObject Map(string text, string source) => Yaml11.Parse(text, source) as JsonObject
+    private static JsonObject Map(string text, string source) =>
+        Yaml11.Parse(text, source) as JsonObject
         ?? throw new CtlException($"{source} is not a YAML map: write settings as 'name: value'.");
 
     private static async Task<bool> MayWriteAsync(CtlContext ctl, ParsedArguments args, CancellationToken stop)
@@ -143,7 +181,9 @@ internal sealed class EditConfigCommand : CtlCommand
             case WriteOutcome.Unknown:
                 throw new CtlException("The store did not confirm the change: look at show-config, then try again.");
             case WriteOutcome.Denied:
-                throw new CtlException("The store does not take the change: it is out of space, or its user may not write this key.");
+                throw new CtlException(
+                    "The store does not take the change: it is out of space, or its user may not write this key."
+                );
         }
     }
 }

@@ -10,25 +10,31 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>flush</c>: cancels what is scheduled (cli.md 7.13).</summary>
 internal sealed class FlushCommand : CtlCommand
 {
-    private static readonly ArgumentSpec Target =
-        new("{restart|switchover}", ArgumentCount.One) { Choices = ["restart", "switchover"] };
-
-    public override CommandSpec Spec { get; } = new("flush", "Cancel scheduled restarts or a scheduled switchover.",
-        [CommonOptions.Cluster, CommonOptions.Members, Target],
-        [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Help])
+    private static readonly ArgumentSpec Target = new("{restart|switchover}", ArgumentCount.One)
     {
-        Topic = CommandTopic.Servers,
-        Details =
-        [
-            "restart: the members asked for forget the restart that they were told to do later. switchover: the "
-                + "cluster does not switch over at the scheduled time.",
-        ],
-        Examples =
-        [
-            new("flush batman n1 restart", "No restart of n1."),
-            new("flush batman switchover", "No switchover."),
-        ],
+        Choices = ["restart", "switchover"],
     };
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "flush",
+            "Cancel scheduled restarts or a scheduled switchover.",
+            [CommonOptions.Cluster, CommonOptions.Members, Target],
+            [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Servers,
+            Details =
+            [
+                "restart: the members asked for forget the restart that they were told to do later. switchover: the "
+                    + "cluster does not switch over at the scheduled time.",
+            ],
+            Examples =
+            [
+                new("flush batman n1 restart", "No restart of n1."),
+                new("flush batman switchover", "No switchover."),
+            ],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
@@ -46,7 +52,12 @@ internal sealed class FlushCommand : CtlCommand
     }
 
     private static async Task RestartsAsync(
-        ParsedArguments args, CtlContext ctl, ClusterState cluster, string name, CancellationToken stop)
+        ParsedArguments args,
+        CtlContext ctl,
+        ClusterState cluster,
+        string name,
+        CancellationToken stop
+    )
     {
         var members = MemberSelection.Choose(ctl, cluster, name, MembersAsked.By(args));
         if (!args.Has(CommonOptions.Force))
@@ -71,7 +82,12 @@ internal sealed class FlushCommand : CtlCommand
     }
 
     private static async Task SwitchoverAsync(
-        CtlContext ctl, IClusterStore store, ClusterState cluster, string name, CancellationToken stop)
+        CtlContext ctl,
+        IClusterStore store,
+        ClusterState cluster,
+        string name,
+        CancellationToken stop
+    )
     {
         if (cluster.IsUnreadable(DcsRecord.Failover))
         {
@@ -89,7 +105,14 @@ internal sealed class FlushCommand : CtlCommand
 
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
-            var answer = await ctl.Api.SendAsync(HttpMethod.Delete, member, "switchover", body: null, MemberApi.Promptly, stop);
+            var answer = await ctl.Api.SendAsync(
+                HttpMethod.Delete,
+                member,
+                "switchover",
+                body: null,
+                MemberApi.Promptly,
+                stop
+            );
             if (IsFinal(ctl, member, answer))
             {
                 return;
@@ -104,7 +127,9 @@ internal sealed class FlushCommand : CtlCommand
     {
         if (await store.ClearFailoverAsync(version, stop) != WriteOutcome.Written)
         {
-            throw new CtlException("The store did not confirm that the switchover is taken back: see the list command, then try again.");
+            throw new CtlException(
+                "The store did not confirm that the switchover is taken back: see the list command, then try again."
+            );
         }
     }
 
@@ -120,8 +145,12 @@ internal sealed class FlushCommand : CtlCommand
                 ctl.Terminal.Line("Failed: no switchover is scheduled");
                 return true;
             case ApiAnswer.Answered(var code, var body):
-                ctl.Terminal.Line(string.Create(
-                    CultureInfo.InvariantCulture, $"Failed: member={member.Name}, status_code={code}, ({body})"));
+                ctl.Terminal.Line(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"Failed: member={member.Name}, status_code={code}, ({body})"
+                    )
+                );
                 return false;
             case ApiAnswer.Unreachable(var why):
                 ctl.Log.Warning($"Member {member.Name} is not accessible: {why}");

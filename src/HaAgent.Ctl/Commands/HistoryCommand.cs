@@ -11,22 +11,25 @@ internal sealed class HistoryCommand : CtlCommand
 {
     private static readonly Column[] Columns =
     [
-        new("TL", AlignRight: true), new("LSN", AlignRight: true), new("Reason"), new("Timestamp"), new("New Leader"),
+        new("TL", AlignRight: true),
+        new("LSN", AlignRight: true),
+        new("Reason"),
+        new("Timestamp"),
+        new("New Leader"),
     ];
 
-    public override CommandSpec Spec { get; } = new("history", "Show the history of failovers and switchovers.",
-        [CommonOptions.OptionalCluster], [CommonOptions.Group, CommonOptions.Format, CommonOptions.Help])
-    {
-        Topic = CommandTopic.Look,
-        Details =
-        [
-            "One row for each timeline that has ended: where (LSN, in bytes), why, when, and who led then.",
-        ],
-        Examples =
-        [
-            new("history batman -f tsv", "For a spreadsheet."),
-        ],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "history",
+            "Show the history of failovers and switchovers.",
+            [CommonOptions.OptionalCluster],
+            [CommonOptions.Group, CommonOptions.Format, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Look,
+            Details = ["One row for each timeline that has ended: where (LSN, in bytes), why, when, and who led then."],
+            Examples = [new("history batman -f tsv", "For a spreadsheet.")],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
@@ -43,10 +46,13 @@ internal sealed class HistoryCommand : CtlCommand
     }
 
     private static JsonNode?[] Row(HistoryLine line) =>
-    [
-        line.ParentTimeline.Value, line.SwitchPoint.Value,
-        Text(line.Reason), Text(line.Timestamp), Text(line.NewLeader),
-    ];
+        [
+            line.ParentTimeline.Value,
+            line.SwitchPoint.Value,
+            Text(line.Reason),
+            Text(line.Timestamp),
+            Text(line.NewLeader),
+        ];
 
     private static string Text(string? stored) => PrintableText.Escape(stored ?? "");
 }

@@ -11,7 +11,11 @@ namespace HaAgent.Ctl.Commands;
 /// <summary>Switching maintenance mode on and off (cli.md 7.12).</summary>
 internal static class MaintenanceMode
 {
-    public static readonly OptionSpec Wait = new(["--wait"], OptionKind.Flag, "Wait until all members have taken notice.");
+    public static readonly OptionSpec Wait = new(
+        ["--wait"],
+        OptionKind.Flag,
+        "Wait until all members have taken notice."
+    );
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
@@ -28,9 +32,12 @@ internal static class MaintenanceMode
         var answer = await SendAsync(ctl, cluster, pause, stop);
         if (answer.Code != 200)
         {
-            ctl.Terminal.Line(string.Create(
-                CultureInfo.InvariantCulture,
-                $"Failed: {Verb(pause)} cluster management status code={answer.Code}, ({answer.Body})"));
+            ctl.Terminal.Line(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Failed: {Verb(pause)} cluster management status code={answer.Code}, ({answer.Body})"
+                )
+            );
         }
         else if (args.Has(Wait))
         {
@@ -44,7 +51,11 @@ internal static class MaintenanceMode
 
     /// <summary>Any member can write the setting, so the first one that answers is enough.</summary>
     private static async Task<ApiAnswer.Answered> SendAsync(
-        CtlContext ctl, ClusterState cluster, bool pause, CancellationToken stop)
+        CtlContext ctl,
+        ClusterState cluster,
+        bool pause,
+        CancellationToken stop
+    )
     {
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
@@ -68,7 +79,12 @@ internal static class MaintenanceMode
     }
 
     private static async Task AwaitAsync(
-        CtlContext ctl, IClusterStore store, ClusterState before, bool pause, CancellationToken stop)
+        CtlContext ctl,
+        IClusterStore store,
+        ClusterState before,
+        bool pause,
+        CancellationToken stop
+    )
     {
         ctl.Terminal.Line($"'{Verb(pause)}' request sent, waiting until it is recognized by all nodes");
         await ctl.Terminal.Out.FlushAsync(stop);
@@ -79,9 +95,12 @@ internal static class MaintenanceMode
         for (var second = 0; second <= loopWait; second++)
         {
             var cluster = await store.ReadAsync(stop);
-            remaining = [.. cluster.Members
-                .Where(member => member.ApiUrl is not null && member.Pause != pause)
-                .Select(member => member.Name.Value)];
+            remaining =
+            [
+                .. cluster
+                    .Members.Where(member => member.ApiUrl is not null && member.Pause != pause)
+                    .Select(member => member.Name.Value),
+            ];
             if (remaining.Length == 0)
             {
                 ReportSuccess(ctl, pause);
@@ -91,9 +110,12 @@ internal static class MaintenanceMode
             await Task.Delay(PollInterval, ctl.Clock, stop);
         }
 
-        ctl.Terminal.Line(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{string.Join(", ", remaining)} members didn't recognized pause state after {loopWait} seconds"));
+        ctl.Terminal.Line(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{string.Join(", ", remaining)} members didn't recognized pause state after {loopWait} seconds"
+            )
+        );
     }
 
     private static void ReportSuccess(CtlContext ctl, bool pause) =>

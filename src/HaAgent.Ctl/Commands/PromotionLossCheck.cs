@@ -9,11 +9,21 @@ internal static class PromotionLossCheck
 {
     /// <exception cref="CtlException">Commits may be lost, or the leader cannot tell.</exception>
     public static async Task RequireNoLossAsync(
-        CtlContext ctl, IClusterStore store, Member leader, CancellationToken stop)
+        CtlContext ctl,
+        IClusterStore store,
+        Member leader,
+        CancellationToken stop
+    )
     {
         // The leader receives missing WAL first, for as long as that makes progress.
-        var answer = await ctl.Api
-            .SendAsync(HttpMethod.Post, leader, "check-promotion", body: null, MemberApi.Patiently, stop);
+        var answer = await ctl.Api.SendAsync(
+            HttpMethod.Post,
+            leader,
+            "check-promotion",
+            body: null,
+            MemberApi.Patiently,
+            stop
+        );
         if (answer is not ApiAnswer.Answered { Code: 200 })
         {
             throw Refusal(Explain(ctl, leader, answer));
@@ -26,25 +36,30 @@ internal static class PromotionLossCheck
         }
     }
 
-    private static string Explain(CtlContext ctl, Member leader, ApiAnswer answer) => answer switch
-    {
-        ApiAnswer.Answered(412, var reason) =>
-            $"{reason}.\nDemote the source cluster ({ctl.Program} demote-cluster) or shut it down cleanly, "
-            + "let its WAL arrive here, and try again.",
-        ApiAnswer.Answered { Code: 501 } =>
-            $"the standby leader {leader.Name} cannot check for missing commits. It runs Patroni or an older agent.\n"
-            + "Switch over to a member that runs HaAgent, or compare the WAL positions of both clusters yourself.",
-        ApiAnswer.Answered(var code, var text) =>
-            CheckFailed(leader, FormattableString.Invariant($"status code={code}, ({text})")),
-        ApiAnswer.Unreachable(var reason) => CheckFailed(leader, reason),
-        ApiAnswer.Silent silent => CheckFailed(leader, silent.Why),
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    private static string Explain(CtlContext ctl, Member leader, ApiAnswer answer) =>
+        answer switch
+        {
+            ApiAnswer.Answered(412, var reason) =>
+                $"{reason}.\nDemote the source cluster ({ctl.Program} demote-cluster) or shut it down cleanly, "
+                    + "let its WAL arrive here, and try again.",
+            ApiAnswer.Answered { Code: 501 } =>
+                $"the standby leader {leader.Name} cannot check for missing commits. It runs Patroni or an older agent.\n"
+                    + "Switch over to a member that runs HaAgent, or compare the WAL positions of both clusters yourself.",
+            ApiAnswer.Answered(var code, var text) => CheckFailed(
+                leader,
+                FormattableString.Invariant($"status code={code}, ({text})")
+            ),
+            ApiAnswer.Unreachable(var reason) => CheckFailed(leader, reason),
+            ApiAnswer.Silent silent => CheckFailed(leader, silent.Why),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 
     private static string CheckFailed(Member leader, string reason) =>
         $"the check for missing commits failed on {leader.Name}: {reason}.\nTry again.";
 
-    private static CtlException Refusal(string explanation) => new(
-        $"The cluster was not promoted: {explanation}\n"
-        + "To promote it anyway and lose any commits that have not arrived, add --accept-data-loss.");
+    private static CtlException Refusal(string explanation) =>
+        new(
+            $"The cluster was not promoted: {explanation}\n"
+                + "To promote it anyway and lose any commits that have not arrived, add --accept-data-loss."
+        );
 }

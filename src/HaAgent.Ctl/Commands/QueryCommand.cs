@@ -10,48 +10,88 @@ namespace HaAgent.Ctl.Commands;
 internal sealed class QueryCommand : CtlCommand
 {
     private static readonly OptionSpec Format = new(
-        ["--format"], OptionKind.Text, "Output format: pretty, tsv (the default), json or yaml.", "FORMAT");
+        ["--format"],
+        OptionKind.Text,
+        "Output format: pretty, tsv (the default), json or yaml.",
+        "FORMAT"
+    );
 
-    private static readonly OptionSpec File = new(["--file", "-f"], OptionKind.Text, "A file with the SQL to run; - is stdin.", "FILE");
+    private static readonly OptionSpec File = new(
+        ["--file", "-f"],
+        OptionKind.Text,
+        "A file with the SQL to run; - is stdin.",
+        "FILE"
+    );
 
     private static readonly OptionSpec Command = new(["--command", "-c"], OptionKind.Text, "The SQL to run.", "SQL");
 
     private static readonly OptionSpec Password = new(["--password"], OptionKind.Flag, "Ask for the password.");
 
-    private static readonly OptionSpec User = new(["--username", "-U"], OptionKind.Text, "The role to connect as.", "NAME");
+    private static readonly OptionSpec User = new(
+        ["--username", "-U"],
+        OptionKind.Text,
+        "The role to connect as.",
+        "NAME"
+    );
 
-    private static readonly OptionSpec Database = new(["--dbname", "-d"], OptionKind.Text, "The database to connect to.", "NAME");
+    private static readonly OptionSpec Database = new(
+        ["--dbname", "-d"],
+        OptionKind.Text,
+        "The database to connect to.",
+        "NAME"
+    );
 
-    private static readonly OptionSpec Delimiter = new(["--delimiter"], OptionKind.Text, "Stands between the columns of tsv.");
+    private static readonly OptionSpec Delimiter = new(
+        ["--delimiter"],
+        OptionKind.Text,
+        "Stands between the columns of tsv."
+    );
 
-    public override CommandSpec Spec { get; } = new("query", "Run SQL on a member, by default on the leader.",
-        [CommonOptions.OptionalCluster],
-        [
-            CommonOptions.Group, Format, File, Command, Password, User, Database, CommonOptions.Refresh, CommonOptions.Watch,
-            CommonOptions.Role, CommonOptions.Member, Delimiter, CommonOptions.Help,
-        ])
-    {
-        Topic = CommandTopic.Look,
-        Details =
-        [
-            "Variables such as PGUSER, PGPASSWORD and PGSSLMODE count, and so does the password file. Address and "
-                + "port are the member's. The exit code is 0 also when the statement fails: look at the output.",
-        ],
-        Examples =
-        [
-            new("query batman -U postgres -c \"select now()\"", "On the leader."),
-            new("query batman -r replica -U postgres --format json -f report.sql", "The file on a replica."),
-        ],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "query",
+            "Run SQL on a member, by default on the leader.",
+            [CommonOptions.OptionalCluster],
+            [
+                CommonOptions.Group,
+                Format,
+                File,
+                Command,
+                Password,
+                User,
+                Database,
+                CommonOptions.Refresh,
+                CommonOptions.Watch,
+                CommonOptions.Role,
+                CommonOptions.Member,
+                Delimiter,
+                CommonOptions.Help,
+            ]
+        )
+        {
+            Topic = CommandTopic.Look,
+            Details =
+            [
+                "Variables such as PGUSER, PGPASSWORD and PGSSLMODE count, and so does the password file. Address and "
+                    + "port are the member's. The exit code is 0 also when the statement fails: look at the output.",
+            ],
+            Examples =
+            [
+                new("query batman -U postgres -c \"select now()\"", "On the leader."),
+                new("query batman -r replica -U postgres --format json -f report.sql", "The file on a replica."),
+            ],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
         var (role, member) = Wanted(args);
         if (args.Has(File) == args.Has(Command))
         {
-            throw new CtlException(args.Has(File)
-                ? "--file and --command are mutually exclusive options"
-                : "You need to specify either --command or --file");
+            throw new CtlException(
+                args.Has(File)
+                    ? "--file and --command are mutually exclusive options"
+                    : "You need to specify either --command or --file"
+            );
         }
 
         var password = args.Has(Password) ? await ctl.Prompts.AskSecretAsync("Password", stop) : null;
@@ -65,13 +105,15 @@ internal sealed class QueryCommand : CtlCommand
         {
             var answer = target is null ? new SqlAnswer.OtherRole() : await ctl.Sql.QueryAsync(target, sql, stop);
             var output = new QueryOutput(OutputFormats.ParseLeniently(args.Text(Format)), args.Text(Delimiter) ?? "\t");
-            ctl.Terminal.Out.Write(answer switch
-            {
-                SqlAnswer.Rows rows => output.Render(rows),
-                SqlAnswer.OtherRole => output.RenderFailure(ctl.Timestamp(), NoConnection(role, member)),
-                SqlAnswer.Failed(var why) => output.RenderFailure(ctl.Timestamp(), $"ERROR, SQLSTATE: {why}"),
-                _ => throw new System.Diagnostics.UnreachableException(),
-            });
+            ctl.Terminal.Out.Write(
+                answer switch
+                {
+                    SqlAnswer.Rows rows => output.Render(rows),
+                    SqlAnswer.OtherRole => output.RenderFailure(ctl.Timestamp(), NoConnection(role, member)),
+                    SqlAnswer.Failed(var why) => output.RenderFailure(ctl.Timestamp(), $"ERROR, SQLSTATE: {why}"),
+                    _ => throw new System.Diagnostics.UnreachableException(),
+                }
+            );
             if (interval is not { } pause)
             {
                 return;
@@ -89,12 +131,19 @@ internal sealed class QueryCommand : CtlCommand
         return (role ?? (member is null ? "leader" : null), member);
     }
 
-    private static string NoConnection(string? role, string? member) => member is null
-        ? $"No connection to role '{role}' is available"
-        : $"No connection to member {member} is available";
+    private static string NoConnection(string? role, string? member) =>
+        member is null
+            ? $"No connection to role '{role}' is available"
+            : $"No connection to member {member} is available";
 
     /// <returns>Null: no such member, or one without an address.</returns>
-    private static SqlTarget? Target(ParsedArguments args, ClusterState cluster, string? role, string? member, string? password)
+    private static SqlTarget? Target(
+        ParsedArguments args,
+        ClusterState cluster,
+        string? role,
+        string? member,
+        string? password
+    )
     {
         var chosen = MemberSelection.Candidates(cluster, role, member).FirstOrDefault();
         return chosen is null || MemberAddress.Of(chosen) is not { } address
@@ -103,10 +152,11 @@ internal sealed class QueryCommand : CtlCommand
     }
 
     /// <summary>The member's record may be out of date, so the server itself is asked for its role.</summary>
-    private static bool? InRecovery(string? role) => role switch
-    {
-        null or "leader" or "any" => null,
-        "primary" => false,
-        _ => true,
-    };
+    private static bool? InRecovery(string? role) =>
+        role switch
+        {
+            null or "leader" or "any" => null,
+            "primary" => false,
+            _ => true,
+        };
 }

@@ -15,25 +15,33 @@ internal sealed class ReinitCommand : CtlCommand
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
     private static readonly OptionSpec FromLeader = new(
-        ["--from-leader"], OptionKind.Flag, "Copy from the leader with pg_basebackup, whatever the configured methods are.");
+        ["--from-leader"],
+        OptionKind.Flag,
+        "Copy from the leader with pg_basebackup, whatever the configured methods are."
+    );
 
-    private static readonly OptionSpec Wait = new(["--wait"], OptionKind.Flag, "Wait until the members have been copied.");
+    private static readonly OptionSpec Wait = new(
+        ["--wait"],
+        OptionKind.Flag,
+        "Wait until the members have been copied."
+    );
 
-    public override CommandSpec Spec { get; } = new("reinit", "Make replicas remove their data and copy the leader's.",
-        [CommonOptions.Cluster, CommonOptions.Members],
-        [CommonOptions.Group, CommonOptions.Force, FromLeader, Wait, CommonOptions.Help])
-    {
-        Topic = CommandTopic.Servers,
-        Details =
-        [
-            "For replicas that cannot follow any more. Their data directory is emptied and made anew. Without a "
-                + "name it asks for one; with --force and without a name it does nothing.",
-        ],
-        Examples =
-        [
-            new("reinit batman n2 --wait", "Copy n2 anew, and wait for it."),
-        ],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "reinit",
+            "Make replicas remove their data and copy the leader's.",
+            [CommonOptions.Cluster, CommonOptions.Members],
+            [CommonOptions.Group, CommonOptions.Force, FromLeader, Wait, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Servers,
+            Details =
+            [
+                "For replicas that cannot follow any more. Their data directory is emptied and made anew. Without a "
+                    + "name it asks for one; with --force and without a name it does nothing.",
+            ],
+            Examples = [new("reinit batman n2 --wait", "Copy n2 anew, and wait for it.")],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
@@ -61,7 +69,12 @@ internal sealed class ReinitCommand : CtlCommand
     }
 
     private static async Task<Member[]> ChooseAsync(
-        ParsedArguments args, CtlContext ctl, ClusterState cluster, string name, CancellationToken stop)
+        ParsedArguments args,
+        CtlContext ctl,
+        ClusterState cluster,
+        string name,
+        CancellationToken stop
+    )
     {
         var force = args.Has(CommonOptions.Force);
         var names = args.All(CommonOptions.Members);
@@ -82,14 +95,23 @@ internal sealed class ReinitCommand : CtlCommand
 
     private static async Task<Member> AskAsync(CtlContext ctl, Member[] members, CancellationToken stop)
     {
-        var answer = await ctl.Prompts
-            .AskAsync($"Which member do you want to reinitialize [{MemberSelection.Names(members)}]?", "", stop);
-        return Array.Find(members, member => member.Name.Value == answer) ?? throw new CtlException($"{answer} is not a member of cluster");
+        var answer = await ctl.Prompts.AskAsync(
+            $"Which member do you want to reinitialize [{MemberSelection.Names(members)}]?",
+            "",
+            stop
+        );
+        return Array.Find(members, member => member.Name.Value == answer)
+            ?? throw new CtlException($"{answer} is not a member of cluster");
     }
 
     /// <returns>Is it under way?</returns>
     private static async Task<bool> StartAsync(
-        ParsedArguments args, CtlContext ctl, ActionReport report, Member member, CancellationToken stop)
+        ParsedArguments args,
+        CtlContext ctl,
+        ActionReport report,
+        Member member,
+        CancellationToken stop
+    )
     {
         var force = args.Has(CommonOptions.Force);
         while (true)
@@ -101,10 +123,12 @@ internal sealed class ReinitCommand : CtlCommand
                 return true;
             }
 
-            if (force
+            if (
+                force
                 || answer is not ApiAnswer.Answered refused
                 || !refused.Body.EndsWith(" already in progress", StringComparison.Ordinal)
-                || !await ctl.Prompts.ConfirmAsync("Do you want to cancel it and reinitialize anyway?", stop))
+                || !await ctl.Prompts.ConfirmAsync("Do you want to cancel it and reinitialize anyway?", stop)
+            )
             {
                 return false;
             }
@@ -142,6 +166,7 @@ internal sealed class ReinitCommand : CtlCommand
     {
         var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop);
         return answer is ApiAnswer.Answered(_, var body)
-            && ValueParsers.Text(StoredJson.Object(body)["state"]) is { } state && state != "creating replica";
+            && ValueParsers.Text(StoredJson.Object(body)["state"]) is { } state
+            && state != "creating replica";
     }
 }

@@ -11,41 +11,71 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>restart</c>: members restart their PostgreSQL, now or at a given time (cli.md 7.8).</summary>
 internal sealed class RestartCommand : CtlCommand
 {
-    private static readonly OptionSpec Any = new(["--any"], OptionKind.Flag, "Restart one member only, chosen at random.");
+    private static readonly OptionSpec Any = new(
+        ["--any"],
+        OptionKind.Flag,
+        "Restart one member only, chosen at random."
+    );
 
     private static readonly OptionSpec Scheduled = new(
-        ["--scheduled"], OptionKind.Text, "When, in an unambiguous format (e.g. ISO 8601); or now.", "TIME");
+        ["--scheduled"],
+        OptionKind.Text,
+        "When, in an unambiguous format (e.g. ISO 8601); or now.",
+        "TIME"
+    );
 
     private static readonly OptionSpec PgVersion = new(
-        ["--pg-version"], OptionKind.Text, "Restart only where PostgreSQL is older than this, e.g. 16.5.", "VERSION");
+        ["--pg-version"],
+        OptionKind.Text,
+        "Restart only where PostgreSQL is older than this, e.g. 16.5.",
+        "VERSION"
+    );
 
     private static readonly OptionSpec Pending = new(
-        ["--pending"], OptionKind.Flag, "Restart only where a changed setting waits for a restart.");
+        ["--pending"],
+        OptionKind.Flag,
+        "Restart only where a changed setting waits for a restart."
+    );
 
     private static readonly OptionSpec Timeout = new(
-        ["--timeout"], OptionKind.Text, "Fail a restart over to another member when it takes longer, e.g. 30s.", "TIME");
+        ["--timeout"],
+        OptionKind.Text,
+        "Fail a restart over to another member when it takes longer, e.g. 30s.",
+        "TIME"
+    );
 
-    public override CommandSpec Spec { get; } = new("restart", "Restart PostgreSQL on members, now or at a given time.",
-        [CommonOptions.Cluster, CommonOptions.Members],
-        [
-            CommonOptions.Group, CommonOptions.Role, Any, Scheduled, PgVersion, Pending, Timeout, CommonOptions.Force,
-            CommonOptions.Help,
-        ])
-    {
-        Topic = CommandTopic.Servers,
-        Details =
-        [
-            "What is not given is asked for: the time, and a version that the server must be older than. A "
-                + "scheduled restart is kept by the member's agent and shown by list; flush takes it back.",
-            "The exit code is 0 also when a member refuses: look for \"Success\".",
-        ],
-        Examples =
-        [
-            new("restart batman --pending", "Only where a changed setting waits for it."),
-            new("restart batman -r replica --any --force", "One of the replicas, now."),
-            new("restart batman n1 --scheduled 2030-01-01T03:00", "n1, at night, by local time."),
-        ],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "restart",
+            "Restart PostgreSQL on members, now or at a given time.",
+            [CommonOptions.Cluster, CommonOptions.Members],
+            [
+                CommonOptions.Group,
+                CommonOptions.Role,
+                Any,
+                Scheduled,
+                PgVersion,
+                Pending,
+                Timeout,
+                CommonOptions.Force,
+                CommonOptions.Help,
+            ]
+        )
+        {
+            Topic = CommandTopic.Servers,
+            Details =
+            [
+                "What is not given is asked for: the time, and a version that the server must be older than. A "
+                    + "scheduled restart is kept by the member's agent and shown by list; flush takes it back.",
+                "The exit code is 0 also when a member refuses: look for \"Success\".",
+            ],
+            Examples =
+            [
+                new("restart batman --pending", "Only where a changed setting waits for it."),
+                new("restart batman -r replica --any --force", "One of the replicas, now."),
+                new("restart batman n1 --scheduled 2030-01-01T03:00", "n1, at night, by local time."),
+            ],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
@@ -99,7 +129,12 @@ internal sealed class RestartCommand : CtlCommand
     }
 
     private static async Task ConfirmAsync(
-        CtlContext ctl, Member[] members, DateTimeOffset? at, bool pending, CancellationToken stop)
+        CtlContext ctl,
+        Member[] members,
+        DateTimeOffset? at,
+        bool pending,
+        CancellationToken stop
+    )
     {
         if (at is not { } time)
         {
@@ -118,13 +153,20 @@ internal sealed class RestartCommand : CtlCommand
     }
 
     private static async Task<JsonObject> RequestAsync(
-        CtlContext ctl, ParsedArguments args, DateTimeOffset? at, CancellationToken stop)
+        CtlContext ctl,
+        ParsedArguments args,
+        DateTimeOffset? at,
+        CancellationToken stop
+    )
     {
         var version = args.Text(PgVersion);
         if (version is null && !args.Has(CommonOptions.Force))
         {
             version = await ctl.Prompts.AskAsync(
-                "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ", "", stop);
+                "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ",
+                "",
+                stop
+            );
         }
 
         var request = new JsonObject();
@@ -153,7 +195,13 @@ internal sealed class RestartCommand : CtlCommand
     }
 
     private static async Task SendAsync(
-        CtlContext ctl, Member[] members, JsonObject request, bool isScheduled, bool force, CancellationToken stop)
+        CtlContext ctl,
+        Member[] members,
+        JsonObject request,
+        bool isScheduled,
+        bool force,
+        CancellationToken stop
+    )
     {
         var report = new ActionReport(ctl);
         foreach (var member in members)
@@ -164,7 +212,14 @@ internal sealed class RestartCommand : CtlCommand
                 await ScheduledRestart.DeleteAsync(ctl, report, member, silent: true, stop);
             }
 
-            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "restart", request, MemberApi.Patiently, stop);
+            var answer = await ctl.Api.SendAsync(
+                HttpMethod.Post,
+                member,
+                "restart",
+                request,
+                MemberApi.Patiently,
+                stop
+            );
             report.Tell(member, "restart", answer, Meaning(member, answer));
             await ctl.Terminal.Out.FlushAsync(stop); // the next one may take minutes
         }
@@ -172,11 +227,12 @@ internal sealed class RestartCommand : CtlCommand
         report.End();
     }
 
-    private static string? Meaning(Member member, ApiAnswer answer) => answer switch
-    {
-        ApiAnswer.Answered { Code: 200 } => $"Success: restart on member {member.Name}",
-        ApiAnswer.Answered { Code: 202 } => $"Success: restart scheduled on member {member.Name}",
-        ApiAnswer.Answered { Code: 409 } => $"Failed: another restart is already scheduled on member {member.Name}",
-        _ => null,
-    };
+    private static string? Meaning(Member member, ApiAnswer answer) =>
+        answer switch
+        {
+            ApiAnswer.Answered { Code: 200 } => $"Success: restart on member {member.Name}",
+            ApiAnswer.Answered { Code: 202 } => $"Success: restart scheduled on member {member.Name}",
+            ApiAnswer.Answered { Code: 409 } => $"Failed: another restart is already scheduled on member {member.Name}",
+            _ => null,
+        };
 }

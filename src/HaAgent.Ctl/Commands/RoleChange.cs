@@ -15,8 +15,12 @@ namespace HaAgent.Ctl.Commands;
 /// <summary>What <c>switchover</c> and <c>failover</c> have in common (cli.md 7.11).</summary>
 internal sealed class RoleChange : IAsyncDisposable
 {
-    public static readonly OptionSpec CandidateOption =
-        new(["--candidate"], OptionKind.Text, "The name of the member that takes over.", "NAME");
+    public static readonly OptionSpec CandidateOption = new(
+        ["--candidate"],
+        OptionKind.Text,
+        "The name of the member that takes over.",
+        "NAME"
+    );
 
     private readonly IClusterStore _store;
     private readonly string _action;
@@ -40,7 +44,12 @@ internal sealed class RoleChange : IAsyncDisposable
     public bool AllowSlotLoss { get; set; }
 
     /// <summary>Reads the cluster and shows it.</summary>
-    public static async Task<RoleChange> BeginAsync(CtlContext ctl, string action, ParsedArguments args, CancellationToken stop)
+    public static async Task<RoleChange> BeginAsync(
+        CtlContext ctl,
+        string action,
+        ParsedArguments args,
+        CancellationToken stop
+    )
     {
         var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
         var store = ctl.Open(name);
@@ -82,9 +91,11 @@ internal sealed class RoleChange : IAsyncDisposable
     {
         if (!Candidates().Contains(candidate))
         {
-            throw new CtlException(candidate == Cluster.LeaderName.Value
-                ? $"Member {candidate} is already the leader of cluster {Name}"
-                : $"Member {candidate} does not exist in cluster {Name} or is tagged as nofailover");
+            throw new CtlException(
+                candidate == Cluster.LeaderName.Value
+                    ? $"Member {candidate} is already the leader of cluster {Name}"
+                    : $"Member {candidate} does not exist in cluster {Name} or is tagged as nofailover"
+            );
         }
     }
 
@@ -138,11 +149,14 @@ internal sealed class RoleChange : IAsyncDisposable
             body[FailoverRecordWriter.AllowSlotLoss] = true;
         }
 
-        var member = Cluster.LeaderMember ?? Cluster.Find(new(candidate ?? ""))
+        var member = Cluster.LeaderMember
+            ?? Cluster.Find(new(candidate ?? ""))
             ?? throw new CtlException("This cluster has no leader");
         var answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, _action, body, Patience, stop);
-        if (answer is ApiAnswer.Answered { Code: 501 } old
-            && old.Body.Contains("Server does not support this operation", StringComparison.Ordinal))
+        if (
+            answer is ApiAnswer.Answered { Code: 501 } old
+            && old.Body.Contains("Server does not support this operation", StringComparison.Ordinal)
+        )
         {
             answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, "failover", body, Patience, stop);
         }
@@ -154,13 +168,21 @@ internal sealed class RoleChange : IAsyncDisposable
                 Print(await _store.ReadAsync(stop));
                 break;
             case ApiAnswer.Answered refused:
-                var outcome = refused.Body.Contains("status unknown", StringComparison.Ordinal) ? "result unknown" : "failed";
-                Ctl.Terminal.Line(string.Create(
-                    CultureInfo.InvariantCulture, $"{Capitalized} {outcome}, details: {refused.Code}, {refused.Body}"));
+                var outcome = refused.Body.Contains("status unknown", StringComparison.Ordinal)
+                    ? "result unknown"
+                    : "failed";
+                Ctl.Terminal.Line(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{Capitalized} {outcome}, details: {refused.Code}, {refused.Body}"
+                    )
+                );
                 break;
             case ApiAnswer.Silent silent:
                 // The member already works on it. A second request through the store could undo the result of the first.
-                throw new CtlException($"{Capitalized} result unknown, {member.Name} gave {silent.Why}: see the list command.");
+                throw new CtlException(
+                    $"{Capitalized} result unknown, {member.Name} gave {silent.Why}: see the list command."
+                );
             case ApiAnswer.Unreachable(var why):
                 Ctl.Log.Warning($"Member {member.Name} is not accessible: {why}");
                 await FallBackAsync(leader, candidate, at, stop);
@@ -176,21 +198,29 @@ internal sealed class RoleChange : IAsyncDisposable
     private TimeSpan Patience => TimeSpan.FromSeconds((2 * Math.Max(10, Config.LoopWaitSeconds)) + 30);
 
     private string[] Candidates() =>
-    [
-        .. Cluster.Members
-            .Where(member => member.Name != Cluster.LeaderName && !member.Tags.NoFailover && member.Tags.FailoverPriority > 0)
-            .Select(member => member.Name.Value)
-            .Order(StringComparer.Ordinal),
-    ];
+        [
+            .. Cluster
+                .Members.Where(member =>
+                    member.Name != Cluster.LeaderName && !member.Tags.NoFailover && member.Tags.FailoverPriority > 0
+                )
+                .Select(member => member.Name.Value)
+                .Order(StringComparer.Ordinal),
+        ];
 
     private async Task FallBackAsync(Member? leader, string? candidate, DateTimeOffset? at, CancellationToken stop)
     {
         Ctl.Terminal.Line($"{Ctl.Timestamp(5)} Could not {_action} using Patroni api, falling back to DCS");
         var request = FailoverRecordWriter.Write(
-            leader?.Name ?? NodeName.Nobody, new(candidate ?? ""), at, AllowSlotLoss);
+            leader?.Name ?? NodeName.Nobody,
+            new(candidate ?? ""),
+            at,
+            AllowSlotLoss
+        );
         if (await _store.WriteFailoverAsync(request, stop) != WriteOutcome.Written)
         {
-            throw new CtlException($"The store did not confirm the {_action} request: see the list command, then try again.");
+            throw new CtlException(
+                $"The store did not confirm the {_action} request: see the list command, then try again."
+            );
         }
 
         Print(Cluster);

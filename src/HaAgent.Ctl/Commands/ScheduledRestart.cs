@@ -10,12 +10,26 @@ internal static class ScheduledRestart
 {
     private const string Action = "flush scheduled restart";
 
-    public static bool IsOn(Member member) => StoredJson.Object(member.Raw)["scheduled_restart"] is JsonObject { Count: > 0 };
+    public static bool IsOn(Member member) =>
+        StoredJson.Object(member.Raw)["scheduled_restart"] is JsonObject { Count: > 0 };
 
     /// <param name="silent">Says nothing about a success.</param>
-    public static async Task DeleteAsync(CtlContext ctl, ActionReport report, Member member, bool silent, CancellationToken stop)
+    public static async Task DeleteAsync(
+        CtlContext ctl,
+        ActionReport report,
+        Member member,
+        bool silent,
+        CancellationToken stop
+    )
     {
-        var answer = await ctl.Api.SendAsync(HttpMethod.Delete, member, "restart", body: null, MemberApi.Promptly, stop);
+        var answer = await ctl.Api.SendAsync(
+            HttpMethod.Delete,
+            member,
+            "restart",
+            body: null,
+            MemberApi.Promptly,
+            stop
+        );
         report.Tell(member, Action, answer, silent);
     }
 }

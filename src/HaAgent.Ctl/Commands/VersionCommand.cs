@@ -13,25 +13,26 @@ internal sealed class VersionCommand : CtlCommand
 {
     private static readonly ArgumentSpec Cluster = new("CLUSTER_NAME", ArgumentCount.OneOrNone);
 
-    public override CommandSpec Spec { get; } = new("version", "Print the version of this program or of members.",
-        [Cluster, CommonOptions.Members], [CommonOptions.Group, CommonOptions.Help])
-    {
-        Topic = CommandTopic.Look,
-        Details =
-        [
-            "Without a cluster nothing is read or asked.",
-        ],
-        Examples =
-        [
-            new("version batman", "What each member and its server are."),
-        ],
-    };
+    public override CommandSpec Spec { get; } =
+        new(
+            "version",
+            "Print the version of this program or of members.",
+            [Cluster, CommonOptions.Members],
+            [CommonOptions.Group, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Look,
+            Details = ["Without a cluster nothing is read or asked."],
+            Examples = [new("version batman", "What each member and its server are.")],
+        };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
     {
-        ctl.Terminal.Line(ctl.Program == "patronictl"
-            ? $"patronictl version {ProductVersion.Compatibility}"
-            : $"haagentctl version {ProductVersion.Own}");
+        ctl.Terminal.Line(
+            ctl.Program == "patronictl"
+                ? $"patronictl version {ProductVersion.Compatibility}"
+                : $"haagentctl version {ProductVersion.Own}"
+        );
         if (args.One(Cluster) is not { } name)
         {
             return;
@@ -56,7 +57,8 @@ internal sealed class VersionCommand : CtlCommand
         var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop);
         return answer switch
         {
-            ApiAnswer.Answered(_, var body) => FromStatus(body) ?? $"failed to get version: not a status document: {body}",
+            ApiAnswer.Answered(_, var body) => FromStatus(body)
+                ?? $"failed to get version: not a status document: {body}",
             ApiAnswer.Unreachable(var why) => $"failed to get version: {why}",
             ApiAnswer.Silent silent => $"failed to get version: {silent.Why}",
             _ => throw new System.Diagnostics.UnreachableException(),
@@ -77,7 +79,8 @@ internal sealed class VersionCommand : CtlCommand
     }
 
     /// <summary><c>server_version_num</c>: 160004 is 16.4, 90624 is 9.6.24.</summary>
-    private static string PostgresVersion(long number) => number >= 100000
-        ? string.Create(CultureInfo.InvariantCulture, $"{number / 10000}.{number % 10000}")
-        : string.Create(CultureInfo.InvariantCulture, $"{number / 10000}.{number / 100 % 100}.{number % 100}");
+    private static string PostgresVersion(long number) =>
+        number >= 100000
+            ? string.Create(CultureInfo.InvariantCulture, $"{number / 10000}.{number % 10000}")
+            : string.Create(CultureInfo.InvariantCulture, $"{number / 10000}.{number / 100 % 100}.{number % 100}");
 }

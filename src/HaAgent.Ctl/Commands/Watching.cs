@@ -22,9 +22,13 @@ internal static class Watching
         string[] given,
         bool timestamps,
         Func<ClusterState, string, string> render,
-        CancellationToken stop)
+        CancellationToken stop
+    )
     {
-        string[] names = given.Length > 0 ? given : ctl.Settings.Scope is { } scope ? [scope] : [];
+        string[] names =
+            given.Length > 0 ? given
+            : ctl.Settings.Scope is { } scope ? [scope]
+            : [];
         if (names.Length == 0)
         {
             ctl.Log.Warning("Listing members: No cluster names were provided");
@@ -57,7 +61,8 @@ internal static class Watching
         bool timestamps,
         Func<ClusterState, string, string> render,
         bool clear,
-        CancellationToken stop)
+        CancellationToken stop
+    )
     {
         var clusters = new List<string>();
         foreach (var (name, store) in names.Zip(stores))

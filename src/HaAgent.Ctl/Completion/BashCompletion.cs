@@ -10,7 +10,8 @@ internal static class BashCompletion
     {
         var valued = string.Join('|', globals.Where(option => option.TakesValue).SelectMany(option => option.Names));
         var script = new StringBuilder();
-        script.Append($$"""
+        script.Append(
+            $$"""
             # Completion of {{program}} for bash. Written by: {{program}} completion bash
             _haagentctl() {
               local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} command='' words='' i
@@ -23,7 +24,8 @@ internal static class BashCompletion
               done
               case $command in
 
-            """);
+            """
+        );
         var names = commands.Select(command => command.Name);
         Case(script, "''", globals, names);
         foreach (var command in commands)
@@ -31,7 +33,8 @@ internal static class BashCompletion
             Case(script, command.Name, command.Options, command.Arguments.SelectMany(argument => argument.Choices));
         }
 
-        script.Append($$"""
+        script.Append(
+            $$"""
               esac
               if [[ $words == FILE ]]; then
                 compopt -o filenames 2>/dev/null
@@ -42,7 +45,8 @@ internal static class BashCompletion
             }
             complete -F _haagentctl {{program}}
 
-            """);
+            """
+        );
         return script.ToString();
     }
 

@@ -17,7 +17,9 @@ internal static class FishCompletion
 
         foreach (var command in commands)
         {
-            script.Append($"complete -c {program} -n __fish_use_subcommand -a {command.Name} -d '{Quoted(command.Help)}'\n");
+            script.Append(
+                $"complete -c {program} -n __fish_use_subcommand -a {command.Name} -d '{Quoted(command.Help)}'\n"
+            );
             var condition = $"__fish_seen_subcommand_from {command.Name}";
             foreach (var option in command.Options)
             {
@@ -39,7 +41,11 @@ internal static class FishCompletion
             script.Append(name.StartsWith("--", StringComparison.Ordinal) ? $" -l {name[2..]}" : $" -s {name[1..]}");
         }
 
-        script.Append(!option.TakesValue ? "" : CompletionWords.IsFile(option) ? " -r -F" : $" -x -a '{string.Join(' ', option.Choices)}'");
+        script.Append(
+            !option.TakesValue ? ""
+            : CompletionWords.IsFile(option) ? " -r -F"
+            : $" -x -a '{string.Join(' ', option.Choices)}'"
+        );
         script.Append($" -d '{Quoted(option.Help)}'\n");
     }
 

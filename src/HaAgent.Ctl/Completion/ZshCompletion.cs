@@ -9,7 +9,8 @@ internal static class ZshCompletion
     public static string Render(string program, OptionSpec[] globals, CommandSpec[] commands)
     {
         var script = new StringBuilder();
-        script.Append($$"""
+        script.Append(
+            $$"""
             #compdef {{program}}
             # Completion of {{program}} for zsh. Written by: {{program}} completion zsh
             _haagentctl() {
@@ -20,13 +21,16 @@ internal static class ZshCompletion
                 command)
                   local -a commands=(
 
-            """);
+            """
+        );
         foreach (var command in commands)
         {
             script.Append($"        '{command.Name}:{Escaped(command.Help)}'\n");
         }
 
-        script.Append("      )\n      _describe command commands\n      ;;\n    argument)\n      case ${words[1]} in\n");
+        script.Append(
+            "      )\n      _describe command commands\n      ;;\n    argument)\n      case ${words[1]} in\n"
+        );
         foreach (var command in commands)
         {
             var choices = command.Arguments.SelectMany(argument => argument.Choices).ToArray();
@@ -34,7 +38,8 @@ internal static class ZshCompletion
             script.Append($"        {command.Name}) _arguments{Specs(command.Options)} {words} ;;\n");
         }
 
-        script.Append($$"""
+        script.Append(
+            $$"""
                   esac
                   ;;
               esac
@@ -45,24 +50,32 @@ internal static class ZshCompletion
               compdef _haagentctl {{program}}
             fi
 
-            """);
+            """
+        );
         return script.ToString();
     }
 
-    private static string Specs(IEnumerable<OptionSpec> options) => string.Concat(options.SelectMany(option =>
-        option.Names.Select(name => $" \\\n      '{name}[{Escaped(option.Help)}]{Value(option)}'")));
+    private static string Specs(IEnumerable<OptionSpec> options) =>
+        string.Concat(
+            options.SelectMany(option =>
+                option.Names.Select(name => $" \\\n      '{name}[{Escaped(option.Help)}]{Value(option)}'")
+            )
+        );
 
-    private static string Value(OptionSpec option) => option switch
-    {
-        { TakesValue: false } => "",
-        { Choices.Length: > 0 } => $":{option.Metavar}:({string.Join(' ', option.Choices)})",
-        _ when CompletionWords.IsFile(option) => $":{option.Metavar}:_files",
-        _ => $":{Escaped(option.Metavar)}:",
-    };
+    private static string Value(OptionSpec option) =>
+        option switch
+        {
+            { TakesValue: false } => "",
+            { Choices.Length: > 0 } => $":{option.Metavar}:({string.Join(' ', option.Choices)})",
+            _ when CompletionWords.IsFile(option) => $":{option.Metavar}:_files",
+            _ => $":{Escaped(option.Metavar)}:",
+        };
 
     /// <summary>Brackets and colons have a meaning of their own in these words.</summary>
-    private static string Escaped(string text) => CompletionWords.Quoted(text
-        .Replace("[", "\\[", StringComparison.Ordinal)
-        .Replace("]", "\\]", StringComparison.Ordinal)
-        .Replace(":", "\\:", StringComparison.Ordinal));
+    private static string Escaped(string text) =>
+        CompletionWords.Quoted(
+            text.Replace("[", "\\[", StringComparison.Ordinal)
+                .Replace("]", "\\]", StringComparison.Ordinal)
+                .Replace(":", "\\:", StringComparison.Ordinal)
+        );
 }

@@ -15,7 +15,12 @@ internal static class ChangeValidator
     /// <summary>Only warns about invalid settings that the change does not touch.</summary>
     /// <exception cref="CtlException">The change sets an invalid value.</exception>
     public static async Task ValidateAsync(
-        CtlContext ctl, ClusterState cluster, JsonObject before, JsonObject after, CancellationToken stop)
+        CtlContext ctl,
+        ClusterState cluster,
+        JsonObject before,
+        JsonObject after,
+        CancellationToken stop
+    )
     {
         var changes = DynamicDocument.Changes(before, after);
         var invalid = CheckedConfig.Of(after).Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
@@ -56,7 +61,11 @@ internal static class ChangeValidator
 
     /// <summary>This host may have no PostgreSQL, so a member checks the parameters against its catalog.</summary>
     private static async Task AskMembersAsync(
-        CtlContext ctl, ClusterState cluster, JsonObject settings, CancellationToken stop)
+        CtlContext ctl,
+        ClusterState cluster,
+        JsonObject settings,
+        CancellationToken stop
+    )
     {
         var body = new JsonObject { ["postgresql"] = settings };
         var failures = new List<string>();
@@ -87,11 +96,12 @@ internal static class ChangeValidator
 
     private static bool RunsHaAgent(Member member) => StoredJson.Object(member.Raw).ContainsKey("haagent");
 
-    private static string Describe(ApiAnswer answer) => answer switch
-    {
-        ApiAnswer.Answered answered => FormattableString.Invariant($"status code={answered.Code}"),
-        ApiAnswer.Unreachable unreachable => unreachable.Why,
-        ApiAnswer.Silent silent => silent.Why,
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    private static string Describe(ApiAnswer answer) =>
+        answer switch
+        {
+            ApiAnswer.Answered answered => FormattableString.Invariant($"status code={answered.Code}"),
+            ApiAnswer.Unreachable unreachable => unreachable.Why,
+            ApiAnswer.Silent silent => silent.Why,
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 }

@@ -16,20 +16,29 @@ internal static class DiffDisplay
         var pager = ProgramFinder.Find(ctl.Variable("PAGER"), ctl.Variable)
             ?? ProgramFinder.Find("less", ctl.Variable)
             ?? ProgramFinder.Find("more", ctl.Variable)
-            ?? throw new CtlException("No pager could be found. Either set PAGER environment variable with your pager or install "
-                + "either \"less\" or \"more\" in the host.");
+            ?? throw new CtlException(
+                "No pager could be found. Either set PAGER environment variable with your pager or install "
+                    + "either \"less\" or \"more\" in the host."
+            );
         await ctl.Terminal.Out.FlushAsync(stop);
         using var loan = ctl.Interrupts.Lend();
         await PageAsync(pager, Colour.IsWanted(ctl.Terminal, ctl.Variable) ? Coloured(diff) : diff, stop);
     }
 
-    internal static string Coloured(string diff) => string.Concat(diff.TrimEnd('\n').Split('\n').Select(line => line switch
-    {
-        _ when line.StartsWith('-') => Colour.Red(line) + "\n",
-        _ when line.StartsWith('+') => Colour.Green(line) + "\n",
-        _ when line.StartsWith('@') => Colour.Cyan(line) + "\n",
-        _ => line + "\n",
-    }));
+    internal static string Coloured(string diff) =>
+        string.Concat(
+            diff.TrimEnd('\n')
+                .Split('\n')
+                .Select(line =>
+                    line switch
+                    {
+                        _ when line.StartsWith('-') => Colour.Red(line) + "\n",
+                        _ when line.StartsWith('+') => Colour.Green(line) + "\n",
+                        _ when line.StartsWith('@') => Colour.Cyan(line) + "\n",
+                        _ => line + "\n",
+                    }
+                )
+        );
 
     private static async Task PageAsync(string pager, string text, CancellationToken stop)
     {

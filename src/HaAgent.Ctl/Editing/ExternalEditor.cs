@@ -28,7 +28,9 @@ internal static class ExternalEditor
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new CtlException($"Cannot use the temporary file {file} for the editor, check TMPDIR: {failure.Message}");
+            throw new CtlException(
+                $"Cannot use the temporary file {file} for the editor, check TMPDIR: {failure.Message}"
+            );
         }
         finally
         {
@@ -65,7 +67,8 @@ internal static class ExternalEditor
         if (process.ExitCode != 0)
         {
             throw new CtlException(
-                string.Create(CultureInfo.InvariantCulture, $"Editor exited with return code {process.ExitCode}"));
+                string.Create(CultureInfo.InvariantCulture, $"Editor exited with return code {process.ExitCode}")
+            );
         }
     }
 
@@ -78,7 +81,9 @@ internal static class ExternalEditor
         }
         catch (Win32Exception failure)
         {
-            throw new CtlException($"Cannot start the editor {editor}, set EDITOR to the path of a program: {failure.Message}");
+            throw new CtlException(
+                $"Cannot start the editor {editor}, set EDITOR to the path of a program: {failure.Message}"
+            );
         }
     }
 }

@@ -13,7 +13,8 @@ internal static class ProgramFinder
 
         var places = program.Contains(Path.DirectorySeparatorChar, StringComparison.Ordinal)
             ? [program]
-            : (variable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
+            : (variable("PATH") ?? "")
+                .Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
                 .Select(folder => Path.Combine(folder, program));
         return places.FirstOrDefault(IsExecutable);
     }

@@ -41,8 +41,12 @@ internal static class UnifiedDiff
         // Leave out what both texts begin and end with: the search below needs memory for every pair of lines.
         var shorter = Math.Min(before.Length, after.Length);
         var head = before.Zip(after).TakeWhile(pair => pair.First == pair.Second).Count();
-        var tail = before.Reverse().Zip(after.Reverse()).Take(shorter - head)
-            .TakeWhile(pair => pair.First == pair.Second).Count();
+        var tail = before
+            .Reverse()
+            .Zip(after.Reverse())
+            .Take(shorter - head)
+            .TakeWhile(pair => pair.First == pair.Second)
+            .Count();
         return
         [
             .. before[..head].Select(line => (Change.Kept, line)),
@@ -59,9 +63,8 @@ internal static class UnifiedDiff
         {
             for (var j = after.Length - 1; j >= 0; j--)
             {
-                common[i, j] = before[i] == after[j]
-                    ? common[i + 1, j + 1] + 1
-                    : Math.Max(common[i + 1, j], common[i, j + 1]);
+                common[i, j] =
+                    before[i] == after[j] ? common[i + 1, j + 1] + 1 : Math.Max(common[i + 1, j], common[i, j + 1]);
             }
         }
 
@@ -123,13 +126,25 @@ internal static class UnifiedDiff
         diff.Append(CultureInfo.InvariantCulture, $"@@ -{before} +{after} @@\n");
         foreach (var (change, line) in hunk)
         {
-            diff.Append(change switch { Change.Removed => '-', Change.Added => '+', _ => ' ' }).Append(line).Append('\n');
+            diff.Append(
+                    change switch
+                    {
+                        Change.Removed => '-',
+                        Change.Added => '+',
+                        _ => ' ',
+                    }
+                )
+                .Append(line)
+                .Append('\n');
         }
     }
 
     /// <summary>First line and count in one of the texts: all lines but those that only the other one has.</summary>
     private static string Range(
-        List<(Change Change, string Line)> earlier, List<(Change Change, string Line)> hunk, Change onlyInOther)
+        List<(Change Change, string Line)> earlier,
+        List<(Change Change, string Line)> hunk,
+        Change onlyInOther
+    )
     {
         var skipped = earlier.Count(step => step.Change != onlyInOther);
         var length = hunk.Count(step => step.Change != onlyInOther);

@@ -37,7 +37,10 @@ internal sealed class HelpText(string program, bool isColoured)
         foreach (var (topic, title) in Prose.Topics)
         {
             _text.Append('\n');
-            Columns(title, commands.Where(command => command.Topic == topic).Select(command => (command.Name, command.Help)));
+            Columns(
+                title,
+                commands.Where(command => command.Topic == topic).Select(command => (command.Name, command.Help))
+            );
         }
 
         _text.Append($"\n  {program} COMMAND --help tells more about a command, {program} man everything.\n");

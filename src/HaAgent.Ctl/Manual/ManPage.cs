@@ -8,9 +8,7 @@ internal sealed class ManPage
 {
     private readonly StringBuilder _text = new();
 
-    private ManPage()
-    {
-    }
+    private ManPage() { }
 
     public static string Render(OptionSpec[] globals, IReadOnlyCollection<CommandSpec> commands)
     {
@@ -58,12 +56,17 @@ internal sealed class ManPage
         Options(command.Options);
         foreach (var example in command.Examples)
         {
-            _text.Append(".PP\n").Append(Escape(example.Meaning)).Append("\n.PP\n.in +4n\n.EX\n")
-                .Append(Escape(Prose.Call(Prose.Program, command, example))).Append("\n.EE\n.in\n");
+            _text
+                .Append(".PP\n")
+                .Append(Escape(example.Meaning))
+                .Append("\n.PP\n.in +4n\n.EX\n")
+                .Append(Escape(Prose.Call(Prose.Program, command, example)))
+                .Append("\n.EE\n.in\n");
         }
     }
 
-    private void Section(string title) => _text.Append($".SH {(title.Contains(' ', StringComparison.Ordinal) ? $"\"{title}\"" : title)}\n");
+    private void Section(string title) =>
+        _text.Append($".SH {(title.Contains(' ', StringComparison.Ordinal) ? $"\"{title}\"" : title)}\n");
 
     private void Text(string text) => _text.Append(Escape(text)).Append('\n');
 
@@ -77,7 +80,11 @@ internal sealed class ManPage
     }
 
     private void Options(IEnumerable<OptionSpec> options) =>
-        Terms(options.Where(option => option != CommonOptions.Help).Select(option => (HelpText.Left(option), option.FullHelp)));
+        Terms(
+            options
+                .Where(option => option != CommonOptions.Help)
+                .Select(option => (HelpText.Left(option), option.FullHelp))
+        );
 
     private void Terms(IEnumerable<(string Term, string Meaning)> terms)
     {

@@ -29,7 +29,10 @@ internal static class Prose
 
     public static readonly (string Name, string Meaning)[] Environment =
     [
-        ("HAAGENTCTL_CONFIG_FILE, PATRONICTL_CONFIG_FILE", "The configuration file when -c is not given. The first one counts."),
+        (
+            "HAAGENTCTL_CONFIG_FILE, PATRONICTL_CONFIG_FILE",
+            "The configuration file when -c is not given. The first one counts."
+        ),
         ("DCS_URL", "The DCS when -d is not given."),
         ("PATRONI_*, HAAGENT_*", "Settings, as the agent reads them: they add to the file or stand in for it."),
         ("LOGLEVEL, PATRONI_LOG_LEVEL", "ERROR silences warnings."),
@@ -40,8 +43,10 @@ internal static class Prose
 
     public static readonly (string Name, string Meaning)[] Files =
     [
-        ("~/.config/haagent/haagentctl.yaml, ~/.config/patroni/patronictl.yaml",
-            "The configuration when none is named; XDG_CONFIG_HOME stands in for ~/.config."),
+        (
+            "~/.config/haagent/haagentctl.yaml, ~/.config/patroni/patronictl.yaml",
+            "The configuration when none is named; XDG_CONFIG_HOME stands in for ~/.config."
+        ),
     ];
 
     public static readonly (string Code, string Meaning)[] ExitCodes =

@@ -23,22 +23,23 @@ internal sealed class ClusterConfig
     public bool HasInvalidPause => IsInvalid("pause");
 
     /// <summary>If the setting is invalid, only the members know its last good value.</summary>
-    public bool IsPaused => HasInvalidPause
-        ? _cluster.Members.Any(member => member.Pause)
-        : ValueParsers.Bool(_config["pause"]) == true;
+    public bool IsPaused =>
+        HasInvalidPause ? _cluster.Members.Any(member => member.Pause) : ValueParsers.Bool(_config["pause"]) == true;
 
     public int LoopWaitSeconds => (int)Math.Clamp(ValueParsers.Integer(_config["loop_wait"], "s") ?? 10, 1, 3600);
 
     public bool IsQuorumMode =>
         string.Equals(ValueParsers.Text(_config["synchronous_mode"]), "quorum", StringComparison.OrdinalIgnoreCase);
 
-    public bool IsSynchronousMode => IsInvalid("synchronous_mode")
-        ? _cluster.Sync.IsActive
-        : IsQuorumMode || ValueParsers.Bool(_config["synchronous_mode"]) == true;
+    public bool IsSynchronousMode =>
+        IsInvalid("synchronous_mode")
+            ? _cluster.Sync.IsActive
+            : IsQuorumMode || ValueParsers.Bool(_config["synchronous_mode"]) == true;
 
-    public bool IsStandbyCluster => IsInvalid("standby_cluster")
-        ? _cluster.LeaderMember?.Role == "standby_leader"
-        : StandbyCluster.In(_config) is not null;
+    public bool IsStandbyCluster =>
+        IsInvalid("standby_cluster")
+            ? _cluster.LeaderMember?.Role == "standby_leader"
+            : StandbyCluster.In(_config) is not null;
 
     /// <summary>The settings as an agent reads them; null if an agent would reject them.</summary>
     public HaSettings? Settings =>

@@ -71,10 +71,16 @@ internal sealed record ListedMember
         };
     }
 
-    private static string RoleOf(Member member, bool isLeader, ClusterState cluster, ClusterConfig config) => isLeader
-        ? config.IsStandbyCluster ? "standby_leader" : "leader"
-        : !config.IsSynchronousMode || !SyncNames.IsVoter(cluster.Sync, member.Name) ? "replica"
-        : config.IsQuorumMode ? "quorum_standby" : "sync_standby";
+    private static string RoleOf(Member member, bool isLeader, ClusterState cluster, ClusterConfig config) =>
+        isLeader
+            ? config.IsStandbyCluster
+                ? "standby_leader"
+                : "leader"
+            : !config.IsSynchronousMode || !SyncNames.IsVoter(cluster.Sync, member.Name)
+                ? "replica"
+                : config.IsQuorumMode
+                    ? "quorum_standby"
+                    : "sync_standby";
 
     /// <summary>Some members publish only one position. It is shown as received or replayed, depending on their state.</summary>
     private static (Lsn Received, Lsn Replayed) Positions(Member member)

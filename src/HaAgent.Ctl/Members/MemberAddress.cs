@@ -21,6 +21,8 @@ internal sealed record MemberAddress(string Host, int Port)
 
         var authority = url[(scheme + 3)..].Split('/', '?')[0];
         authority = authority[(authority.LastIndexOf('@') + 1)..];
-        return ValueParsers.HostAndPort(authority, DefaultPort) is var (host, port) && host.Length > 0 ? new(host, port) : null;
+        return ValueParsers.HostAndPort(authority, DefaultPort) is var (host, port) && host.Length > 0
+            ? new(host, port)
+            : null;
     }
 }

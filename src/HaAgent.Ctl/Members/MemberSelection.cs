@@ -22,9 +22,10 @@ internal static class MemberSelection
             : (args.Text(CommonOptions.Role), args.Text(CommonOptions.Member));
 
     /// <param name="role">Counts where no member is named.</param>
-    public static IEnumerable<Member> Candidates(ClusterState cluster, string? role, string? member) => member is null
-        ? WithRole(cluster, role ?? "any")
-        : cluster.Members.Where(candidate => candidate.Name.Value == member);
+    public static IEnumerable<Member> Candidates(ClusterState cluster, string? role, string? member) =>
+        member is null
+            ? WithRole(cluster, role ?? "any")
+            : cluster.Members.Where(candidate => candidate.Name.Value == member);
 
     /// <summary>The members that an action is for; the table is printed on the way.</summary>
     /// <exception cref="CtlException">There are none.</exception>
@@ -45,12 +46,19 @@ internal static class MemberSelection
         Member[] chosen = [.. eligible.Where(member => asked.Names.Contains(member.Name.Value))];
         return chosen.Length > 0
             ? chosen
-            : throw new CtlException($"No {(asked.IsRoleFixed ? asked.Role : $"'{asked.Role}'")} among provided members");
+            : throw new CtlException(
+                $"No {(asked.IsRoleFixed ? asked.Role : $"'{asked.Role}'")} among provided members"
+            );
     }
 
     /// <param name="action">As the question calls it, e.g. <c>reload</c>.</param>
     /// <exception cref="CtlException">The operator said no.</exception>
-    public static async Task ConfirmAsync(CtlContext ctl, string action, IEnumerable<Member> members, CancellationToken stop)
+    public static async Task ConfirmAsync(
+        CtlContext ctl,
+        string action,
+        IEnumerable<Member> members,
+        CancellationToken stop
+    )
     {
         if (!await ctl.Prompts.ConfirmAsync($"Are you sure you want to {action} members {Names(members)}?", stop))
         {
@@ -60,15 +68,16 @@ internal static class MemberSelection
 
     public static string Names(IEnumerable<Member> members) => string.Join(", ", members.Select(member => member.Name));
 
-    private static bool Has(string role, Member member, bool isLeader) => role switch
-    {
-        "any" => true,
-        "leader" => isLeader,
-        "primary" => isLeader && member.Role != "standby_leader",
-        "standby-leader" => isLeader && member.Role != "primary",
-        "replica" or "standby" => !isLeader,
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    private static bool Has(string role, Member member, bool isLeader) =>
+        role switch
+        {
+            "any" => true,
+            "leader" => isLeader,
+            "primary" => isLeader && member.Role != "standby_leader",
+            "standby-leader" => isLeader && member.Role != "primary",
+            "replica" or "standby" => !isLeader,
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 }
 
 /// <summary>The members that the operator asked for.</summary>

@@ -36,7 +36,12 @@ internal sealed class MemberTable
     }
 
     public static string Render(
-        ClusterState cluster, string name, OutputFormat format = OutputFormat.Pretty, bool extended = false, bool coloured = false)
+        ClusterState cluster,
+        string name,
+        OutputFormat format = OutputFormat.Pretty,
+        bool extended = false,
+        bool coloured = false
+    )
     {
         var table = new MemberTable(cluster, name, format, extended, coloured);
         return table.Rows() + (format.IsTable() ? table.Footer() : "");
@@ -48,7 +53,8 @@ internal sealed class MemberTable
         var members = _format == OutputFormat.Topology ? MemberTree.Arrange(_members) : _members;
         var listing = new Listing(
             [.. columns.Select(column => column.Column)],
-            [.. members.Select(member => columns.Select(column => column.Cell(member)).ToArray())])
+            [.. members.Select(member => columns.Select(column => column.Cell(member)).ToArray())]
+        )
         {
             Title = $" Cluster: {_name} ({InitializeText()}) ",
             OmitEmpty = true,
@@ -56,12 +62,13 @@ internal sealed class MemberTable
         return listing.Render(_format);
     }
 
-    private string InitializeText() => _cluster.Initialize switch
-    {
-        null => "uninitialized",
-        "" => "initializing",
-        { } identifier => identifier,
-    };
+    private string InitializeText() =>
+        _cluster.Initialize switch
+        {
+            null => "uninitialized",
+            "" => "initializing",
+            { } identifier => identifier,
+        };
 
     private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> Columns()
     {
@@ -76,9 +83,13 @@ internal sealed class MemberTable
         yield return (new("State", Painted: _coloured ? Colour.OfState : null), member => member.State);
         yield return (new("TL", AlignRight: true), member => member.Timeline.IsKnown ? member.Timeline.Value : "");
         yield return (new("Receive LSN", AlignRight: true), member => LsnText(member, member.Received));
-        yield return (new(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true), member => Lag(member, member.Received));
+        yield return (new(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true), member =>
+            Lag(member, member.Received)
+        );
         yield return (new("Replay LSN", AlignRight: true), member => LsnText(member, member.Replayed));
-        yield return (new(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true), member => Lag(member, member.Replayed));
+        yield return (new(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true), member =>
+            Lag(member, member.Replayed)
+        );
 
         if (Shown(member => member.PendingRestart))
         {
@@ -121,10 +132,12 @@ internal sealed class MemberTable
 
     private bool Shown(Func<ListedMember, bool> has) => _extended || _addressed.Any(has);
 
-    private bool WithPorts => _addressed.Any(member => member.Port != DefaultPort)
+    private bool WithPorts =>
+        _addressed.Any(member => member.Port != DefaultPort)
         || _addressed.DistinctBy(member => member.Host).Count() < _addressed.Count;
 
-    private JsonNode Host(ListedMember member) => member.Host is null ? ""
+    private JsonNode Host(ListedMember member) =>
+        member.Host is null ? ""
         : WithPorts ? string.Create(CultureInfo.InvariantCulture, $"{member.Host}:{member.Port}")
         : member.Host;
 
@@ -132,7 +145,9 @@ internal sealed class MemberTable
         string.Join(' ', role.Split('_').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 
     private static JsonNode LsnText(ListedMember member, Lsn lsn) =>
-        member.IsLeader ? "" : lsn.IsKnown ? lsn.ToString() : "unknown";
+        member.IsLeader ? ""
+        : lsn.IsKnown ? lsn.ToString()
+        : "unknown";
 
     /// <summary>Mebibytes behind the position that the leader last published, rounded half to even; nothing when not known.</summary>
     private JsonNode Lag(ListedMember member, Lsn lsn)
@@ -151,7 +166,8 @@ internal sealed class MemberTable
     private string Reason(KeyValuePair<string, JsonNode?> parameter)
     {
         var values = parameter.Value as JsonObject;
-        var reason = $"{parameter.Key}: {ValueParsers.Text(values?["old_value"])}->{ValueParsers.Text(values?["new_value"])}";
+        var reason =
+            $"{parameter.Key}: {ValueParsers.Text(values?["old_value"])}->{ValueParsers.Text(values?["new_value"])}";
         var isHidden = _format.IsTable() && reason.Length > LongestReason;
         return PrintableText.Escape(isHidden ? $"{parameter.Key}: [hidden - too long]" : reason);
     }
@@ -164,18 +180,24 @@ internal sealed class MemberTable
             : schedule;
     }
 
-    private JsonNode Tags(ListedMember member) => member.Tags.Count == 0 ? "" : _format switch
-    {
-        OutputFormat.Json or OutputFormat.Yaml => member.Tags.DeepClone(),
-        OutputFormat.Pretty => Yaml11Writer.Block(member.Tags).TrimEnd('\n'),
-        _ => PrintableText.Escape(Yaml11Writer.Flow(member.Tags)),
-    };
+    private JsonNode Tags(ListedMember member) =>
+        member.Tags.Count == 0
+            ? ""
+            : _format switch
+            {
+                OutputFormat.Json or OutputFormat.Yaml => member.Tags.DeepClone(),
+                OutputFormat.Pretty => Yaml11Writer.Block(member.Tags).TrimEnd('\n'),
+                _ => PrintableText.Escape(Yaml11Writer.Flow(member.Tags)),
+            };
 
     private static IEnumerable<string> Remarks(ListedMember member)
     {
         if (member.CopiedBytes is { } copied)
         {
-            yield return string.Create(CultureInfo.InvariantCulture, $" {member.Name}: is being copied, {copied / 1_000_000:N0} MB are there\n");
+            yield return string.Create(
+                CultureInfo.InvariantCulture,
+                $" {member.Name}: is being copied, {copied / 1_000_000:N0} MB are there\n"
+            );
         }
 
         if (member.Trouble.Length > 0)
@@ -193,7 +215,8 @@ internal sealed class MemberTable
 
     private string Footer()
     {
-        var footer = (_config.IsPaused ? " Maintenance mode: on\n" : "")
+        var footer =
+            (_config.IsPaused ? " Maintenance mode: on\n" : "")
             + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
             + string.Concat(_cluster.RecreatedSlots.Slots.Select(RecreatedSlotRemark))
             + string.Concat(_cluster.Unreadable.Select(record => $" {Describe(record)}\n"))
@@ -204,7 +227,7 @@ internal sealed class MemberTable
         }
 
         footer += $" Switchover scheduled at: {IsoTime.Text(at)}\n";
-        footer += request.Leader.IsNobody ? "" : $"{"from",24}: {request.Leader}\n";
-        return footer + (request.Candidate.IsNobody ? "" : $"{"to",24}: {request.Candidate}\n");
+        footer += request.Leader.IsNobody ? "" : $"{"from", 24}: {request.Leader}\n";
+        return footer + (request.Candidate.IsNobody ? "" : $"{"to", 24}: {request.Candidate}\n");
     }
 }

@@ -11,13 +11,17 @@ internal static class MemberTree
         var root = members.FirstOrDefault(member => member.Role.EndsWith("leader", StringComparison.Ordinal));
         var replicas = members.Where(member => member != root).ToList();
         var names = replicas.Select(replica => new NodeName(replica.Name)).ToHashSet();
-        var below = replicas.ToLookup(
-            replica => names.Contains(replica.ReplicateFrom) ? replica.ReplicateFrom : NodeName.Nobody);
+        var below = replicas.ToLookup(replica =>
+            names.Contains(replica.ReplicateFrom) ? replica.ReplicateFrom : NodeName.Nobody
+        );
         var top = Below(NodeName.Nobody, level: 1, below);
         return root is null ? top : top.Prepend(root);
     }
 
     private static IEnumerable<ListedMember> Below(NodeName parent, int level, ILookup<NodeName, ListedMember> below) =>
-        below[parent].SelectMany(member => Below(new(member.Name), level + 1, below)
-            .Prepend(member with { Name = new string(' ', 2 * (level - 1)) + "+ " + member.Name }));
+        below[parent]
+            .SelectMany(member =>
+                Below(new(member.Name), level + 1, below)
+                    .Prepend(member with { Name = new string(' ', 2 * (level - 1)) + "+ " + member.Name })
+            );
 }

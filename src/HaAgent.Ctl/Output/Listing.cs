@@ -20,30 +20,35 @@ internal sealed record Listing(Column[] Columns, IReadOnlyList<JsonNode?[]> Rows
     /// <summary>Stands between the columns of tsv.</summary>
     public string Delimiter { get; init; } = "\t";
 
-    public string Render(OutputFormat format) => format switch
-    {
-        OutputFormat.Pretty or OutputFormat.Topology => TableText.Render(Columns, [.. Rows.Select(Texts)], Title),
-        OutputFormat.Tsv => string.Concat(
-            Rows.Select(Texts).Prepend([.. Columns.Select(column => column.Title)]).Select(row => string.Join(Delimiter, row) + "\n")),
-        OutputFormat.Json => JsonText.Spaced(Objects()) + "\n",
-        OutputFormat.Yaml => Yaml11Writer.Block(Objects()) + "\n",
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    public string Render(OutputFormat format) =>
+        format switch
+        {
+            OutputFormat.Pretty or OutputFormat.Topology => TableText.Render(Columns, [.. Rows.Select(Texts)], Title),
+            OutputFormat.Tsv => string.Concat(
+                Rows.Select(Texts)
+                    .Prepend([.. Columns.Select(column => column.Title)])
+                    .Select(row => string.Join(Delimiter, row) + "\n")
+            ),
+            OutputFormat.Json => JsonText.Spaced(Objects()) + "\n",
+            OutputFormat.Yaml => Yaml11Writer.Block(Objects()) + "\n",
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 
     private static string[] Texts(JsonNode?[] row) => [.. row.Select(Text)];
 
-    private static string Text(JsonNode? cell) => cell switch
-    {
-        null => "None",
-        JsonObject or JsonArray => JsonText.Spaced(cell),
-        _ => cell.GetValueKind() switch
+    private static string Text(JsonNode? cell) =>
+        cell switch
         {
-            System.Text.Json.JsonValueKind.True => "True",
-            System.Text.Json.JsonValueKind.False => "False",
-            System.Text.Json.JsonValueKind.Null => "None",
-            _ => ValueParsers.Text(cell) ?? "None",
-        },
-    };
+            null => "None",
+            JsonObject or JsonArray => JsonText.Spaced(cell),
+            _ => cell.GetValueKind() switch
+            {
+                System.Text.Json.JsonValueKind.True => "True",
+                System.Text.Json.JsonValueKind.False => "False",
+                System.Text.Json.JsonValueKind.Null => "None",
+                _ => ValueParsers.Text(cell) ?? "None",
+            },
+        };
 
     private JsonArray Objects()
     {

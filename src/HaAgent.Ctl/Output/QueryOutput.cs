@@ -13,14 +13,23 @@ internal sealed class QueryOutput(OutputFormat format, string delimiter)
             return ""; // no result: not even a line of titles
         }
 
-        return new Listing([.. answer.Columns.Select(title => new Column(title))], answer.Values) { Delimiter = delimiter }.Render(format);
+        return new Listing([.. answer.Columns.Select(title => new Column(title))], answer.Values)
+        {
+            Delimiter = delimiter,
+        }.Render(format);
     }
 
     /// <summary>Without titles, where the format can do without.</summary>
-    public string RenderFailure(string at, string message) => format switch
-    {
-        OutputFormat.Tsv => $"{at}{delimiter}{message}\n",
-        OutputFormat.Pretty => new Listing([new("Field 1"), new("Field 2")], [[at, message]]).Render(format),
-        _ => new Listing([], [Array.Empty<JsonNode?>()]).Render(format),
-    };
+    public string RenderFailure(string at, string message) =>
+        format switch
+        {
+            OutputFormat.Tsv => $"{at}{delimiter}{message}\n",
+            OutputFormat.Pretty => new Listing(
+                [new("Field 1"), new("Field 2")],
+                [
+                    [at, message],
+                ]
+            ).Render(format),
+            _ => new Listing([], [Array.Empty<JsonNode?>()]).Render(format),
+        };
 }

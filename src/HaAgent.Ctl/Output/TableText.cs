@@ -9,7 +9,9 @@ internal static class TableText
     public static string Render(Column[] columns, IReadOnlyList<string[]> rows, string title)
     {
         var header = columns.Select(column => column.Title).ToArray();
-        var widths = header.Select((text, at) => rows.Select(row => Width(row[at])).Append(Width(text)).Max()).ToArray();
+        var widths = header
+            .Select((text, at) => rows.Select(row => Width(row[at])).Append(Width(text)).Max())
+            .ToArray();
         var rule = "+" + string.Concat(widths.Select(width => new string('-', width + 2) + "+"));
         var separate = rows.Any(row => row.Any(cell => cell.Contains('\n', StringComparison.Ordinal)));
 
@@ -32,15 +34,38 @@ internal static class TableText
     }
 
     /// <summary>Columns on a screen: most East Asian characters take two, combining marks none.</summary>
-    internal static int DisplayWidth(string text) => text.EnumerateRunes().Sum(rune => rune.Value switch
-    {
-        _ when Rune.GetUnicodeCategory(rune) is UnicodeCategory.NonSpacingMark or UnicodeCategory.EnclosingMark
-            or UnicodeCategory.Format => 0,
-        >= 0x1100 and <= 0x115F or >= 0x2E80 and <= 0x303E or >= 0x3041 and <= 0xA4CF or >= 0xAC00 and <= 0xD7A3
-            or >= 0xF900 and <= 0xFAFF or >= 0xFE30 and <= 0xFE6F or >= 0xFF00 and <= 0xFF60 or >= 0xFFE0 and <= 0xFFE6
-            or >= 0x1F300 and <= 0x1FAFF or >= 0x20000 and <= 0x3FFFD => 2,
-        _ => 1,
-    });
+    internal static int DisplayWidth(string text) =>
+        text.EnumerateRunes()
+            .Sum(rune =>
+                rune.Value switch
+                {
+                    _ when Rune.GetUnicodeCategory(rune)
+                            is UnicodeCategory.NonSpacingMark
+                                or UnicodeCategory.EnclosingMark
+                                or UnicodeCategory.Format => 0,
+                    >= 0x1100
+                    and <= 0x115F
+                    or >= 0x2E80
+                    and <= 0x303E
+                    or >= 0x3041
+                    and <= 0xA4CF
+                    or >= 0xAC00
+                    and <= 0xD7A3
+                    or >= 0xF900
+                    and <= 0xFAFF
+                    or >= 0xFE30
+                    and <= 0xFE6F
+                    or >= 0xFF00
+                    and <= 0xFF60
+                    or >= 0xFFE0
+                    and <= 0xFFE6
+                    or >= 0x1F300
+                    and <= 0x1FAFF
+                    or >= 0x20000
+                    and <= 0x3FFFD => 2,
+                    _ => 1,
+                }
+            );
 
     private static int Width(string cell) => cell.Split('\n').Max(DisplayWidth);
 

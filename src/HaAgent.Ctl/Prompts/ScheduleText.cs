@@ -21,11 +21,14 @@ internal static class ScheduleText
 
         var culture = CultureInfo.InvariantCulture;
         const DateTimeStyles Zones = DateTimeStyles.RoundtripKind | DateTimeStyles.NoCurrentDateDefault;
-        if (!DateTime.TryParse(text, culture, Zones, out var read)
-            || !DateTimeOffset.TryParse(text, culture, out var withZone))
+        if (
+            !DateTime.TryParse(text, culture, Zones, out var read)
+            || !DateTimeOffset.TryParse(text, culture, out var withZone)
+        )
         {
             throw new CtlException(
-                $"Unable to parse scheduled timestamp ({text}). It should be in an unambiguous format (e.g. ISO 8601)");
+                $"Unable to parse scheduled timestamp ({text}). It should be in an unambiguous format (e.g. ISO 8601)"
+            );
         }
 
         var at = Bounded(withZone, text);
@@ -38,7 +41,10 @@ internal static class ScheduleText
         return Bounded(new(local, clock.LocalTimeZone.GetUtcOffset(local)), text);
     }
 
-    private static DateTimeOffset Bounded(DateTimeOffset at, string text) => ScheduleRange.Contains(at)
-        ? at
-        : throw new CtlException($"The scheduled timestamp ({text}) is out of range: give {ScheduleRange.Description}");
+    private static DateTimeOffset Bounded(DateTimeOffset at, string text) =>
+        ScheduleRange.Contains(at)
+            ? at
+            : throw new CtlException(
+                $"The scheduled timestamp ({text}) is out of range: give {ScheduleRange.Description}"
+            );
 }

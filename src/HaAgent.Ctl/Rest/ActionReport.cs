@@ -27,15 +27,19 @@ internal sealed class ActionReport(CtlContext ctl)
     /// <param name="said">What the answer means; null: that the member refused.</param>
     public void Tell(Member member, string action, ApiAnswer answer, string? said)
     {
-        ctl.Terminal.Line(answer switch
-        {
-            ApiAnswer.Answered when said is not null => said,
-            ApiAnswer.Answered(var code, var body) => string.Create(
-                CultureInfo.InvariantCulture, $"Failed: {action} for member {member.Name}, status code={code}, ({body})"),
-            ApiAnswer.Unreachable(var why) => $"Failed: {action} for member {member.Name}, {why}",
-            ApiAnswer.Silent silent => $"Failed: {action} for member {member.Name}, {silent.Why}",
-            _ => throw new System.Diagnostics.UnreachableException(),
-        });
+        ctl.Terminal.Line(
+            answer switch
+            {
+                ApiAnswer.Answered when said is not null => said,
+                ApiAnswer.Answered(var code, var body) => string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Failed: {action} for member {member.Name}, status code={code}, ({body})"
+                ),
+                ApiAnswer.Unreachable(var why) => $"Failed: {action} for member {member.Name}, {why}",
+                ApiAnswer.Silent silent => $"Failed: {action} for member {member.Name}, {silent.Why}",
+                _ => throw new System.Diagnostics.UnreachableException(),
+            }
+        );
         if (answer is not ApiAnswer.Answered)
         {
             _unreached.Add(member.Name.Value);
@@ -48,7 +52,8 @@ internal sealed class ActionReport(CtlContext ctl)
         if (_unreached.Count > 0)
         {
             throw new CtlException(
-                $"Could not reach {string.Join(", ", _unreached.Distinct())}: check that the agents run, and the ctl settings.");
+                $"Could not reach {string.Join(", ", _unreached.Distinct())}: check that the agents run, and the ctl settings."
+            );
         }
     }
 }

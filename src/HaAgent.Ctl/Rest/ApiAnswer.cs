@@ -3,9 +3,7 @@ namespace HaAgent.Ctl.Rest;
 /// <summary>How a call to a member's REST server ended.</summary>
 internal abstract record ApiAnswer
 {
-    private ApiAnswer()
-    {
-    }
+    private ApiAnswer() { }
 
     /// <summary>It answered, whatever it said.</summary>
     public sealed record Answered(int Code, string Body) : ApiAnswer;

@@ -24,14 +24,18 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
 
     /// <summary>Without a connection nothing was sent, so it is safe to ask again. An agent that restarts is back after a moment.</summary>
     private readonly ResiliencePipeline _untilConnected = new ResiliencePipelineBuilder { TimeProvider = clock }
-        .AddRetry(new RetryStrategyOptions
-        {
-            ShouldHandle = new PredicateBuilder()
-                .Handle<SocketException>()
-                .Handle<HttpRequestException>(failure => failure.HttpRequestError == HttpRequestError.ConnectionError),
-            MaxRetryAttempts = 3,
-            Delay = TimeSpan.FromMilliseconds(200),
-        })
+        .AddRetry(
+            new RetryStrategyOptions
+            {
+                ShouldHandle = new PredicateBuilder()
+                    .Handle<SocketException>()
+                    .Handle<HttpRequestException>(failure =>
+                        failure.HttpRequestError == HttpRequestError.ConnectionError
+                    ),
+                MaxRetryAttempts = 3,
+                Delay = TimeSpan.FromMilliseconds(200),
+            }
+        )
         .Build();
 
     private readonly HttpClient _http = new(Handler(settings))
@@ -46,19 +50,29 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     /// <param name="endpoint">Takes the place of the path in the member's <c>api_url</c>, e.g. <c>config</c>.</param>
     /// <param name="patience">How long the member may work on it.</param>
     public async Task<ApiAnswer> SendAsync(
-        HttpMethod method, Member member, string endpoint, JsonObject? body, TimeSpan patience, CancellationToken stop)
+        HttpMethod method,
+        Member member,
+        string endpoint,
+        JsonObject? body,
+        TimeSpan patience,
+        CancellationToken stop
+    )
     {
         if (Url(member, endpoint) is not { } url)
         {
-            return new ApiAnswer.Unreachable(member.ApiUrl is null
-                ? $"{member.Name} has published no api_url"
-                : $"{member.Name} has published an api_url that is not a URL: {member.ApiUrl}");
+            return new ApiAnswer.Unreachable(
+                member.ApiUrl is null
+                    ? $"{member.Name} has published no api_url"
+                    : $"{member.Name} has published an api_url that is not a URL: {member.ApiUrl}"
+            );
         }
 
         if (CredentialsFor(method) is not null && !settings.MaySendCredentialsTo(url))
         {
-            return new ApiAnswer.Unreachable($"{url.Authority} does not use TLS, so the password is not sent there. "
-                + "Set restapi.certfile on that member, or use --insecure");
+            return new ApiAnswer.Unreachable(
+                $"{url.Authority} does not use TLS, so the password is not sent there. "
+                    + "Set restapi.certfile on that member, or use --insecure"
+            );
         }
 
         using var deadline = new CancellationTokenSource(patience, clock);
@@ -78,7 +92,10 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
             return new ApiAnswer.Unreachable(
-                FormattableString.Invariant($"no connection to {url.Authority} within {ConnectTimeout.TotalSeconds:0} seconds"));
+                FormattableString.Invariant(
+                    $"no connection to {url.Authority} within {ConnectTimeout.TotalSeconds:0} seconds"
+                )
+            );
         }
     }
 
@@ -125,16 +142,18 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
             ? $"{failure.Message} {cause.Message}"
             : failure.Message;
 
-    private static string TlsAdvice(Exception failure) => failure.InnerException is AuthenticationException
-        ? " (ctl.cacert must hold the CA that signs the member's certificate, which must name the host of its api_url)"
-        : "";
+    private static string TlsAdvice(Exception failure) =>
+        failure.InnerException is AuthenticationException
+            ? " (ctl.cacert must hold the CA that signs the member's certificate, which must name the host of its api_url)"
+            : "";
 
-    private static SocketsHttpHandler Handler(CtlOptions settings) => new()
-    {
-        UseProxy = false, // members are in the same network; Patroni uses no proxy either
-        UseCookies = false,
-        AllowAutoRedirect = false,
-        ConnectTimeout = ConnectTimeout,
-        SslOptions = MemberTls.Options(settings),
-    };
+    private static SocketsHttpHandler Handler(CtlOptions settings) =>
+        new()
+        {
+            UseProxy = false, // members are in the same network; Patroni uses no proxy either
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ConnectTimeout = ConnectTimeout,
+            SslOptions = MemberTls.Options(settings),
+        };
 }

@@ -7,7 +7,8 @@ using HaAgent.Dcs.Etcd;
 namespace HaAgent.Ctl.Settings;
 
 /// <summary>The real ones: files and environment, and the store that they name.</summary>
-internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> environment, TimeProvider clock) : ICtlSources
+internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> environment, TimeProvider clock)
+    : ICtlSources
 {
     public CtlSettings LoadSettings(GlobalOptions options, CtlLog log)
     {
@@ -17,7 +18,10 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
             log.Warning(warning);
         }
 
-        return CtlSettings.From(configuration.Root, options.Insecure) with { Environment = environment };
+        return CtlSettings.From(configuration.Root, options.Insecure) with
+        {
+            Environment = environment,
+        };
     }
 
     public IClusterStore Open(CtlSettings settings, string scope)
@@ -25,7 +29,12 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
         var (name, _) = DcsSections.Choose(settings.Configuration);
         var section = settings.WithSecret($"{name}.password")[name]!.AsObject();
         var options = EtcdOptions.Read(
-            section, scope, ValueParsers.Text(settings.Configuration["namespace"]), memberName: "", sectionName: name);
+            section,
+            scope,
+            ValueParsers.Text(settings.Configuration["namespace"]),
+            memberName: "",
+            sectionName: name
+        );
         return new EtcdClusterStore(options, clock);
     }
 }

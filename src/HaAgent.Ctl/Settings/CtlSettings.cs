@@ -27,14 +27,17 @@ internal sealed record CtlSettings
     public bool HasCitus { get; init; }
 
     /// <param name="insecure"><c>-k</c>; adds to <c>ctl.insecure</c>.</param>
-    public static CtlSettings From(JsonObject configuration, bool insecure) => new()
-    {
-        Configuration = configuration,
-        Insecure = insecure,
-        Scope = ValueParsers.Text(configuration["scope"]) is { Length: > 0 } scope ? scope : null,
-        HasCitus = configuration["citus"] is JsonObject citus
-            && ValueParsers.Integer(citus["group"]) is not null && ValueParsers.Text(citus["database"]) is { Length: > 0 },
-    };
+    public static CtlSettings From(JsonObject configuration, bool insecure) =>
+        new()
+        {
+            Configuration = configuration,
+            Insecure = insecure,
+            Scope = ValueParsers.Text(configuration["scope"]) is { Length: > 0 } scope ? scope : null,
+            HasCitus =
+                configuration["citus"] is JsonObject citus
+                && ValueParsers.Integer(citus["group"]) is not null
+                && ValueParsers.Text(citus["database"]) is { Length: > 0 },
+        };
 
     /// <summary>The TLS settings for the members' REST APIs, without credentials.</summary>
     /// <exception cref="ConfigurationException">They are incomplete, or a password file cannot be read.</exception>

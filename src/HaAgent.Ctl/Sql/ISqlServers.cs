@@ -15,16 +15,21 @@ internal interface ISqlServers
 /// <param name="Password">Null: <c>PGPASSWORD</c> and the password file.</param>
 /// <param name="Database">Null: <c>PGDATABASE</c>, else the name of the user.</param>
 /// <param name="InRecovery">What the server must be for the query to be run there; null: either.</param>
-internal sealed record SqlTarget(string Host, int Port, string? User, string? Password, string? Database, bool? InRecovery)
+internal sealed record SqlTarget(
+    string Host,
+    int Port,
+    string? User,
+    string? Password,
+    string? Database,
+    bool? InRecovery
+)
 {
     public override string ToString() => $"{User}@{Host}:{Port}/{Database}"; // without the password
 }
 
 internal abstract record SqlAnswer
 {
-    private SqlAnswer()
-    {
-    }
+    private SqlAnswer() { }
 
     /// <summary>Without columns: the statement has no result.</summary>
     public sealed record Rows(string[] Columns, IReadOnlyList<JsonNode?[]> Values) : SqlAnswer;

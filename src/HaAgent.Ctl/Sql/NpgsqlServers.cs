@@ -11,8 +11,12 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
 
     private static readonly (string Name, SslMode Mode)[] SslModes =
     [
-        ("disable", SslMode.Disable), ("allow", SslMode.Allow), ("prefer", SslMode.Prefer), ("require", SslMode.Require),
-        ("verify-ca", SslMode.VerifyCA), ("verify-full", SslMode.VerifyFull),
+        ("disable", SslMode.Disable),
+        ("allow", SslMode.Allow),
+        ("prefer", SslMode.Prefer),
+        ("require", SslMode.Require),
+        ("verify-ca", SslMode.VerifyCA),
+        ("verify-full", SslMode.VerifyFull),
     ];
 
     public async Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken stop)
@@ -26,7 +30,9 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
         catch (Exception failure) when (IsExpected(failure))
         {
             // The text of PostgreSQL's own clients, with the space at its end.
-            return Failed($"connection to server at \"{target.Host}\", port {target.Port} failed: {Sentence(failure)}\n");
+            return Failed(
+                $"connection to server at \"{target.Host}\", port {target.Port} failed: {Sentence(failure)}\n"
+            );
         }
 
         await using (connection)
@@ -51,14 +57,21 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
         }
     }
 
-    private static bool IsExpected(Exception failure) => failure
-        is NpgsqlException or SocketException or IOException or TimeoutException or InvalidOperationException or NotSupportedException;
+    private static bool IsExpected(Exception failure) =>
+        failure
+            is NpgsqlException
+                or SocketException
+                or IOException
+                or TimeoutException
+                or InvalidOperationException
+                or NotSupportedException;
 
     private static SqlAnswer.Failed Failed(string text) => new(text.Replace('\n', ' '));
 
-    private static string Sentence(Exception failure) => failure is PostgresException server
-        ? $"{server.InvariantSeverity}:  {server.MessageText}"
-        : (failure.InnerException ?? failure).Message;
+    private static string Sentence(Exception failure) =>
+        failure is PostgresException server
+            ? $"{server.InvariantSeverity}:  {server.MessageText}"
+            : (failure.InnerException ?? failure).Message;
 
     private static async Task<bool> IsInRecoveryAsync(NpgsqlConnection connection, CancellationToken stop)
     {
@@ -81,10 +94,13 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
             rows = [];
             while (await reader.ReadAsync(stop))
             {
-                rows.Add([.. types.Select((type, at) => reader.IsDBNull(at) ? null : SqlValue.Parse(type, reader.GetString(at)))]);
+                rows.Add([
+                    .. types.Select(
+                        (type, at) => reader.IsDBNull(at) ? null : SqlValue.Parse(type, reader.GetString(at))
+                    ),
+                ]);
             }
-        }
-        while (await reader.NextResultAsync(stop));
+        } while (await reader.NextResultAsync(stop));
 
         return new SqlAnswer.Rows(columns, rows);
     }
@@ -126,7 +142,10 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
         }
 
         var at = Array.FindIndex(SslModes, known => known.Name == name);
-        return at >= 0 ? SslModes[at].Mode : throw new CtlException(
-            $"PGSSLMODE = '{name}': it must be one of {string.Join(", ", SslModes.Select(known => known.Name))}.");
+        return at >= 0
+            ? SslModes[at].Mode
+            : throw new CtlException(
+                $"PGSSLMODE = '{name}': it must be one of {string.Join(", ", SslModes.Select(known => known.Name))}."
+            );
     }
 }

@@ -16,7 +16,8 @@ internal static class SqlValue
                 return text == "t";
             case 20 or 21 or 23 or 26: // int8, int2, int4, oid
                 return long.Parse(text, CultureInfo.InvariantCulture);
-            case 700 or 701 when double.TryParse(text, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number): // float4, float8
+            case 700
+            or 701 when double.TryParse(text, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number): // float4, float8
                 return Json(text) ?? text;
             case 114 or 3802: // json, jsonb
                 return Json(text) ?? text;

@@ -17,9 +17,12 @@ internal sealed class EtcdClusterStore(EtcdOptions options, TimeProvider clock) 
     public async Task<ClusterState> ReadAsync(CancellationToken stop)
     {
         var reading = await _client.ReadAsync(Deadline, stop);
-        return reading is DcsReading.Answered answered ? answered.Cluster : throw new CtlException(
-            $"Cannot read the cluster from etcd at {string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority))}: "
-            + $"check that it runs, and the settings of the section that names it (etcd said: {_client.LastFailure}).");
+        return reading is DcsReading.Answered answered
+            ? answered.Cluster
+            : throw new CtlException(
+                $"Cannot read the cluster from etcd at {string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority))}: "
+                    + $"check that it runs, and the settings of the section that names it (etcd said: {_client.LastFailure})."
+            );
     }
 
     public Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken stop) =>

@@ -26,13 +26,25 @@ internal sealed class NameServers(ImmutableArray<IPEndPoint>? servers = null)
             {
                 try
                 {
-                    var answer = await Client(server).QueryAsync(name, QueryType.SRV, cancellationToken: stop).ConfigureAwait(false);
-                    if (answer.Header.ResponseCode is DnsHeaderResponseCode.NoError or DnsHeaderResponseCode.NotExistentDomain)
+                    var answer = await Client(server)
+                        .QueryAsync(name, QueryType.SRV, cancellationToken: stop)
+                        .ConfigureAwait(false);
+                    if (
+                        answer.Header.ResponseCode
+                        is DnsHeaderResponseCode.NoError
+                            or DnsHeaderResponseCode.NotExistentDomain
+                    )
                     {
                         // A record with the target "." says that the service does not exist.
-                        return [.. answer.Answers.SrvRecords().Where(record => record.Target.Value != ".")
-                            .OrderBy(record => record.Priority).ThenByDescending(record => record.Weight)
-                            .Select(record => new DnsEndPoint(record.Target.Value.TrimEnd('.'), record.Port))];
+                        return
+                        [
+                            .. answer
+                                .Answers.SrvRecords()
+                                .Where(record => record.Target.Value != ".")
+                                .OrderBy(record => record.Priority)
+                                .ThenByDescending(record => record.Weight)
+                                .Select(record => new DnsEndPoint(record.Target.Value.TrimEnd('.'), record.Port)),
+                        ];
                     }
 
                     problem = $"{server} answered: {answer.ErrorMessage}";
@@ -67,11 +79,14 @@ internal sealed class NameServers(ImmutableArray<IPEndPoint>? servers = null)
     }
 
     /// <summary>Asks one server once. The methods above decide which server is asked next, and when.</summary>
-    private static LookupClient Client(IPEndPoint server) => new(new LookupClientOptions(server)
-    {
-        Timeout = PerTry,
-        Retries = 0,
-        ContinueOnDnsError = false,
-        UseCache = false,
-    });
+    private static LookupClient Client(IPEndPoint server) =>
+        new(
+            new LookupClientOptions(server)
+            {
+                Timeout = PerTry,
+                Retries = 0,
+                ContinueOnDnsError = false,
+                UseCache = false,
+            }
+        );
 }

@@ -13,7 +13,8 @@ namespace HaAgent.Dcs.Discovery;
 /// A renewal may come here as well. So the look-up runs in the background. A call waits for it only while no other endpoint is known, and for a
 /// second at most.
 /// </remarks>
-internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints, TimeProvider clock, ILogger log) : IGrpcChannel
+internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints, TimeProvider clock, ILogger log)
+    : IGrpcChannel
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LookUpPatience = TimeSpan.FromSeconds(20);
@@ -22,18 +23,22 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
     private Task<string> _looking = Task.FromResult("");
 
     public async Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
-        GrpcMethod<TRequest, TResponse> method, TRequest request, GrpcCall call, CancellationToken stop)
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        GrpcCall call,
+        CancellationToken stop
+    )
         where TRequest : class
-        where TResponse : class =>
-        GrpcReply<TResponse>.Failed(await LookUpAsync(call.Timeout, stop));
+        where TResponse : class => GrpcReply<TResponse>.Failed(await LookUpAsync(call.Timeout, stop));
 
-    public async Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, GrpcCall call, CancellationToken stop) =>
-        GrpcReply<IWatchStream>.Failed(await LookUpAsync(call.Timeout, stop));
+    public async Task<GrpcReply<IWatchStream>> WatchAsync(
+        WatchRequest request,
+        GrpcCall call,
+        CancellationToken stop
+    ) => GrpcReply<IWatchStream>.Failed(await LookUpAsync(call.Timeout, stop));
 
     /// <summary>Nothing to close: the look-up ends by itself.</summary>
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     private async Task<GrpcStatus> LookUpAsync(TimeSpan timeout, CancellationToken stop)
     {
@@ -47,7 +52,9 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
 
         try
         {
-            return GrpcStatus.Broken(await looking.WaitAsync(patience < LongestWait ? patience : LongestWait, clock, stop));
+            return GrpcStatus.Broken(
+                await looking.WaitAsync(patience < LongestWait ? patience : LongestWait, clock, stop)
+            );
         }
         catch (TimeoutException)
         {
@@ -67,7 +74,8 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
             DiscoveryLog.Found(log, names);
             return $"SRV records name {names}";
         }
-        catch (Exception e) when (e is IOException or FormatException or UnauthorizedAccessException or OperationCanceledException)
+        catch (Exception e)
+            when (e is IOException or FormatException or UnauthorizedAccessException or OperationCanceledException)
         {
             return e.Message;
         }
@@ -77,6 +85,10 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
 /// <summary>What discovery says: events 3210 to 3219.</summary>
 internal static partial class DiscoveryLog
 {
-    [LoggerMessage(EventId = 3210, Level = LogLevel.Information, Message = "etcd as its SRV records name it: {Endpoints}")]
+    [LoggerMessage(
+        EventId = 3210,
+        Level = LogLevel.Information,
+        Message = "etcd as its SRV records name it: {Endpoints}"
+    )]
     public static partial void Found(ILogger log, string endpoints);
 }

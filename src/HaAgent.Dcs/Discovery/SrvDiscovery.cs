@@ -17,7 +17,15 @@ internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimePro
     private static readonly TimeSpan MembersPatience = TimeSpan.FromSeconds(2);
 
     /// <summary>The first name with records is used. Names that end in <c>-ssl</c> are for TLS.</summary>
-    private static readonly string[] Services = ["etcd-client-ssl", "etcd-client", "etcd-ssl", "etcd", "etcd-server-ssl", "etcd-server"];
+    private static readonly string[] Services =
+    [
+        "etcd-client-ssl",
+        "etcd-client",
+        "etcd-ssl",
+        "etcd",
+        "etcd-server-ssl",
+        "etcd-server",
+    ];
 
     /// <remarks>
     /// Somebody who can forge DNS answers can hide the services with TLS and name his own host for the others. That host would get the password.
@@ -34,7 +42,10 @@ internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimePro
             // A name server that fails ends the search: going on could choose the plain service of a cluster that speaks TLS.
             var servers = await dns.FindAsync($"_{service}{suffix}._tcp.{domain}", stop).ConfigureAwait(false);
             var scheme = IsSecure(service) ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
-            var found = servers.Select(server => new UriBuilder(scheme, server.Host, server.Port).Uri).Distinct().ToImmutableArray();
+            var found = servers
+                .Select(server => new UriBuilder(scheme, server.Host, server.Port).Uri)
+                .Distinct()
+                .ToImmutableArray();
             if (found.Length > 0 && service.StartsWith(ServerPrefix, StringComparison.Ordinal))
             {
                 found = await ClientUrlsAsync(found, stop).ConfigureAwait(false);
@@ -46,9 +57,11 @@ internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimePro
             }
         }
 
-        throw new IOException(options.WantsTls
-            ? $"{domain} has no SRV record of an etcd with TLS, which {options.SectionName} asks for, such as _etcd-client-ssl{suffix}._tcp.{domain}"
-            : $"{domain} has no SRV record of etcd, such as _etcd-client{suffix}._tcp.{domain}");
+        throw new IOException(
+            options.WantsTls
+                ? $"{domain} has no SRV record of an etcd with TLS, which {options.SectionName} asks for, such as _etcd-client-ssl{suffix}._tcp.{domain}"
+                : $"{domain} has no SRV record of etcd, such as _etcd-client{suffix}._tcp.{domain}"
+        );
     }
 
     private static bool IsSecure(string service) => service.EndsWith(TlsSuffix, StringComparison.Ordinal);
@@ -70,15 +83,28 @@ internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimePro
             using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
             try
             {
-                using var document = JsonDocument.Parse(await http.GetStringAsync(new Uri(peer, "/members"), either.Token).ConfigureAwait(false));
-                var urls = document.RootElement.EnumerateArray()
+                using var document = JsonDocument.Parse(
+                    await http.GetStringAsync(new Uri(peer, "/members"), either.Token).ConfigureAwait(false)
+                );
+                var urls = document
+                    .RootElement.EnumerateArray()
                     .SelectMany(member => member.GetProperty("clientURLs").EnumerateArray())
                     .Select(url => new Uri(url.GetString() ?? ""))
-                    .Where(url => url.Scheme == Uri.UriSchemeHttps || (url.Scheme == Uri.UriSchemeHttp && !options.WantsTls));
+                    .Where(url =>
+                        url.Scheme == Uri.UriSchemeHttps || (url.Scheme == Uri.UriSchemeHttp && !options.WantsTls)
+                    );
                 return [.. urls.Distinct()];
             }
-            catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException or KeyNotFoundException
-                or UriFormatException or OperationCanceledException && !stop.IsCancellationRequested)
+            catch (Exception e)
+                when (e
+                        is HttpRequestException
+                            or JsonException
+                            or InvalidOperationException
+                            or KeyNotFoundException
+                            or UriFormatException
+                            or OperationCanceledException
+                    && !stop.IsCancellationRequested
+                )
             {
                 problem = $"{peer}: {e.Message}";
             }

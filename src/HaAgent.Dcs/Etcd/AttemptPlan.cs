@@ -13,7 +13,12 @@ internal readonly record struct AttemptPlan(int Attempts, TimeSpan Each)
     {
         var nodes = Math.Clamp((int)(budget / SmallestTry), 1, Math.Max(1, endpoints));
         var perNode = budget / nodes;
-        var wanted = nodes switch { 1 => 3, 2 => 2, _ => 1 };
+        var wanted = nodes switch
+        {
+            1 => 3,
+            2 => 2,
+            _ => 1,
+        };
         var tries = Math.Clamp((int)(perNode / SmallestTry), 1, wanted);
         return new(nodes * tries, perNode / tries);
     }

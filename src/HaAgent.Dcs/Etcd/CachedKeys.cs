@@ -16,7 +16,8 @@ internal sealed record CachedKeys(long Epoch, long Revision, ImmutableArray<Stor
         read.Header.Revision < Revision
         || Keys.Any(cached => read.Find(cached.Name) is { } key && WentBack(cached, key));
 
-    private static bool WentBack(StoredKey cached, StoredKey read) => read.ModRevision == cached.ModRevision
-        ? read != cached
-        : read.ModRevision < cached.ModRevision || read.CreateRevision < cached.CreateRevision;
+    private static bool WentBack(StoredKey cached, StoredKey read) =>
+        read.ModRevision == cached.ModRevision
+            ? read != cached
+            : read.ModRevision < cached.ModRevision || read.CreateRevision < cached.CreateRevision;
 }

@@ -86,7 +86,8 @@ internal static class EtcdCertificates
                 ? File.ReadAllText(path)
                 : throw settings.Bad(name, "is empty, or not a regular file of at most 16 MB.");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
             throw settings.Bad(name, $"the file cannot be read: {e.Message}");
         }

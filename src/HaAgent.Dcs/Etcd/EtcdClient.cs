@@ -19,9 +19,7 @@ public sealed class EtcdClient : IDisposable
     private volatile string _lastFailure = "";
 
     public EtcdClient(EtcdOptions options, EtcdTiming timing, TimeProvider clock, Random random, ILogger log)
-        : this(options, new EtcdConnection(options, timing, clock, random, log))
-    {
-    }
+        : this(options, new EtcdConnection(options, timing, clock, random, log)) { }
 
     internal EtcdClient(EtcdOptions options, EtcdConnection connection)
     {
@@ -47,18 +45,29 @@ public sealed class EtcdClient : IDisposable
     }
 
     /// <summary>Creates a key that must not exist.</summary>
-    public async Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop) =>
-        (await CreateKeyAsync(record, value, notAfter, stop)).Outcome;
+    public async Task<WriteOutcome> CreateAsync(
+        DcsRecord record,
+        string value,
+        Instant notAfter,
+        CancellationToken stop
+    ) => (await CreateKeyAsync(record, value, notAfter, stop)).Outcome;
 
     /// <summary>Writes a key; with <paramref name="expected"/> only if it has that version.</summary>
     public async Task<WriteOutcome> WriteAsync(
-        DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
-        (await WriteKeyAsync(record, value, expected, notAfter, stop)).Outcome;
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => (await WriteKeyAsync(record, value, expected, notAfter, stop)).Outcome;
 
     /// <summary>Deletes a key; with <paramref name="expected"/> only if it has that version.</summary>
     public async Task<WriteOutcome> DeleteAsync(
-        DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
-        (await DeleteKeyAsync(record, expected, notAfter, stop)).Outcome;
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => (await DeleteKeyAsync(record, expected, notAfter, stop)).Outcome;
 
     /// <summary>Deletes everything the store holds of this cluster.</summary>
     public async Task<WriteOutcome> DeleteClusterAsync(Instant notAfter, CancellationToken stop)
@@ -66,10 +75,17 @@ public sealed class EtcdClient : IDisposable
         var reply = await Connection.RunAsync(
             EtcdPath.Bulk,
             EtcdEffort.UntilDeadline,
-            attempt => Connection.CallAsync(
-                EtcdPath.Bulk, EtcdMethods.DeleteRange, EtcdTransactions.DeletePrefix(_keys.Prefix), attempt, stop),
+            attempt =>
+                Connection.CallAsync(
+                    EtcdPath.Bulk,
+                    EtcdMethods.DeleteRange,
+                    EtcdTransactions.DeletePrefix(_keys.Prefix),
+                    attempt,
+                    stop
+                ),
             notAfter,
-            stop);
+            stop
+        );
         if (!reply.IsOk)
         {
             Fail(reply.Status);
@@ -87,7 +103,8 @@ public sealed class EtcdClient : IDisposable
             // Anybody may have written an empty value, so reading it back does not tell whose claim it is.
             key => value.Length > 0 && key?.Value == value,
             notAfter,
-            stop);
+            stop
+        );
 
     /// <summary>Claims the bootstrap. If the answer is lost, finds out who has the claim.</summary>
     /// <param name="member">The own member key as stored.</param>
@@ -115,7 +132,12 @@ public sealed class EtcdClient : IDisposable
     }
 
     internal Task<EtcdWrite> WriteKeyAsync(
-        DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) =>
         WriteAsync(
             record,
             expected is { } version
@@ -123,10 +145,15 @@ public sealed class EtcdClient : IDisposable
                 : EtcdTransactions.Set(_keys.PathOf(record), value, lease: 0),
             key => key?.Value == value,
             notAfter,
-            stop);
+            stop
+        );
 
     internal Task<EtcdWrite> DeleteKeyAsync(
-        DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) =>
         WriteAsync(
             record,
             expected is { } version
@@ -134,18 +161,34 @@ public sealed class EtcdClient : IDisposable
                 : EtcdTransactions.Delete(_keys.PathOf(record)),
             key => key is null,
             notAfter,
-            stop);
+            stop
+        );
 
     /// <summary>Writes or deletes a key that has this version, as the leader of this <paramref name="term"/>.</summary>
     /// <param name="value">Null: delete the key.</param>
     internal Task<EtcdWrite> WriteKeyWhileLeadingAsync(
-        NodeName self, LeaderTerm term, DcsRecord record, string? value, DcsVersion expected, Instant notAfter, CancellationToken stop) =>
+        NodeName self,
+        LeaderTerm term,
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) =>
         WriteAsync(
             record,
-            EtcdTransactions.SetWhileLeading(_keys.PathOf(record), value, expected.Value, _keys.LeaderPath, self.Value, term),
+            EtcdTransactions.SetWhileLeading(
+                _keys.PathOf(record),
+                value,
+                expected.Value,
+                _keys.LeaderPath,
+                self.Value,
+                term
+            ),
             key => key?.Value == value,
             notAfter,
-            stop);
+            stop
+        );
 
     /// <summary>One transaction; a lost reply is read back.</summary>
     /// <param name="isDone">Does the key, read later, prove that the write had its effect?</param>
@@ -156,7 +199,8 @@ public sealed class EtcdClient : IDisposable
         EtcdEffort effort,
         Func<StoredKey?, bool> isDone,
         Instant notAfter,
-        CancellationToken stop)
+        CancellationToken stop
+    )
     {
         var mayHaveHappened = false;
         var reply = await Connection.RunAsync(
@@ -169,10 +213,13 @@ public sealed class EtcdClient : IDisposable
                 return answer;
             },
             notAfter,
-            stop);
+            stop
+        );
         if (reply.Message is { } response)
         {
-            var after = EtcdTransactions.KeyAfter(response) is { } left ? EtcdTransactions.Stored(left, _keys.Prefix) : null;
+            var after = EtcdTransactions.KeyAfter(response) is { } left
+                ? EtcdTransactions.Stored(left, _keys.Prefix)
+                : null;
             var written = EtcdTransactions.TookEffect(response) || (mayHaveHappened && isDone(after));
             return new(written ? WriteOutcome.Written : WriteOutcome.Refused, response.Header.Revision, after);
         }
@@ -181,9 +228,10 @@ public sealed class EtcdClient : IDisposable
         return EtcdErrors.Meaning(reply.Status) switch
         {
             EtcdMeaning.LeaseNotFound => new(WriteOutcome.Refused, 0, null),
-            EtcdMeaning.AnotherEndpoint or EtcdMeaning.Again
-                => await ReadBackAsync(path, key, isDone, notAfter, stop),
-            _ => reply.Status.Code is StatusCode.PermissionDenied or StatusCode.ResourceExhausted ? EtcdWrite.Denied : EtcdWrite.Unknown,
+            EtcdMeaning.AnotherEndpoint or EtcdMeaning.Again => await ReadBackAsync(path, key, isDone, notAfter, stop),
+            _ => reply.Status.Code is StatusCode.PermissionDenied or StatusCode.ResourceExhausted
+                ? EtcdWrite.Denied
+                : EtcdWrite.Unknown,
         };
     }
 
@@ -194,7 +242,10 @@ public sealed class EtcdClient : IDisposable
         return EtcdErrors.Failure(status);
     }
 
-    private async Task<(GrpcReply<RangeResponse> Reply, Instant SentAt)> ReadPrefixAsync(Instant notAfter, CancellationToken stop)
+    private async Task<(GrpcReply<RangeResponse> Reply, Instant SentAt)> ReadPrefixAsync(
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         var sentAt = Connection.Now;
         var reply = await Connection.RunAsync(
@@ -203,10 +254,17 @@ public sealed class EtcdClient : IDisposable
             attempt =>
             {
                 sentAt = Connection.Now;
-                return Connection.CallAsync(EtcdPath.Bulk, EtcdMethods.Range, EtcdTransactions.ReadPrefix(_keys.Prefix), attempt, stop);
+                return Connection.CallAsync(
+                    EtcdPath.Bulk,
+                    EtcdMethods.Range,
+                    EtcdTransactions.ReadPrefix(_keys.Prefix),
+                    attempt,
+                    stop
+                );
             },
             notAfter,
-            stop);
+            stop
+        );
         return (reply, sentAt);
     }
 
@@ -217,7 +275,12 @@ public sealed class EtcdClient : IDisposable
         range.Kvs.Select(key => EtcdTransactions.Stored(key, _keys.Prefix));
 
     private Task<EtcdWrite> WriteAsync(
-        DcsRecord record, TxnRequest transaction, Func<StoredKey?, bool> isDone, Instant notAfter, CancellationToken stop)
+        DcsRecord record,
+        TxnRequest transaction,
+        Func<StoredKey?, bool> isDone,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         // Races and the promise of commits depend on these two records, so their writes are repeated. The others are written again later anyway.
         var effort = record is DcsRecord.Initialize or DcsRecord.Sync ? EtcdEffort.UntilDeadline : EtcdEffort.Once;
@@ -225,14 +288,20 @@ public sealed class EtcdClient : IDisposable
     }
 
     private async Task<EtcdWrite> ReadBackAsync(
-        EtcdPath path, string key, Func<StoredKey?, bool> isDone, Instant notAfter, CancellationToken stop)
+        EtcdPath path,
+        string key,
+        Func<StoredKey?, bool> isDone,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         var reply = await Connection.RunAsync(
             path,
             EtcdEffort.UntilDeadline,
             attempt => Connection.CallAsync(path, EtcdMethods.Range, EtcdTransactions.Read(key), attempt, stop),
             notAfter,
-            stop);
+            stop
+        );
         if (reply.Message is not { } range)
         {
             return EtcdWrite.Unknown;

@@ -30,7 +30,8 @@ internal sealed class EtcdConnection : IDisposable
         TimeProvider clock,
         Random random,
         ILogger log,
-        Func<Uri, IGrpcChannel>? connect = null)
+        Func<Uri, IGrpcChannel>? connect = null
+    )
     {
         _options = options;
         _timing = timing;
@@ -40,9 +41,10 @@ internal sealed class EtcdConnection : IDisposable
         Notices = new(log);
         Login = new(options.User, options.SectionName, Notices, log);
         Endpoints = new(options.Endpoints, connect ?? Connect, random);
-        _discovery = options.Endpoints[0].Scheme == SrvDiscovery.Scheme
-            ? new(new(options, new(options.NameServers), clock), Endpoints, clock, log)
-            : null;
+        _discovery =
+            options.Endpoints[0].Scheme == SrvDiscovery.Scheme
+                ? new(new(options, new(options.NameServers), clock), Endpoints, clock, log)
+                : null;
     }
 
     public EtcdEndpoints Endpoints { get; }
@@ -77,7 +79,12 @@ internal sealed class EtcdConnection : IDisposable
     /// <returns>The attempt's answer, or the last status: one that proves a loss, or one that tells nothing.</returns>
     /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
     public async Task<GrpcReply<T>> RunAsync<T>(
-        EtcdPath path, EtcdEffort effort, Func<EtcdAttempt, Task<GrpcReply<T>>> attempt, Instant notAfter, CancellationToken stop)
+        EtcdPath path,
+        EtcdEffort effort,
+        Func<EtcdAttempt, Task<GrpcReply<T>>> attempt,
+        Instant notAfter,
+        CancellationToken stop
+    )
         where T : class
     {
         var last = GrpcReply<T>.Failed(GrpcStatus.TimedOut("no time was left to ask"));
@@ -128,7 +135,11 @@ internal sealed class EtcdConnection : IDisposable
 
     /// <summary>One attempt. If the token is not valid, it gets a new one and tries once more.</summary>
     public async Task<GrpcReply<T>> AuthenticatedAsync<T>(
-        EtcdPath path, Func<EtcdAttempt, Task<GrpcReply<T>>> attempt, EtcdAttempt current, CancellationToken stop)
+        EtcdPath path,
+        Func<EtcdAttempt, Task<GrpcReply<T>>> attempt,
+        EtcdAttempt current,
+        CancellationToken stop
+    )
         where T : class
     {
         var reply = await attempt(current);
@@ -157,19 +168,41 @@ internal sealed class EtcdConnection : IDisposable
     }
 
     /// <summary>How to log in within an attempt.</summary>
-    public LoginCalls LoginAt(EtcdPath path, EtcdAttempt attempt, CancellationToken stop) => new(
-        request => CallAsync(path, EtcdMethods.Authenticate, request, attempt, token: null, stop),
-        async token => (await CallAsync(path, EtcdMethods.Txn, EtcdTransactions.NameLeader(_options.Keys), attempt, token, stop)).Status);
+    public LoginCalls LoginAt(EtcdPath path, EtcdAttempt attempt, CancellationToken stop) =>
+        new(
+            request => CallAsync(path, EtcdMethods.Authenticate, request, attempt, token: null, stop),
+            async token =>
+                (
+                    await CallAsync(
+                        path,
+                        EtcdMethods.Txn,
+                        EtcdTransactions.NameLeader(_options.Keys),
+                        attempt,
+                        token,
+                        stop
+                    )
+                ).Status
+        );
 
     /// <summary>One request within an attempt. An answer of a member that lags behind is a failure.</summary>
     public Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
-        EtcdPath path, GrpcMethod<TRequest, TResponse> method, TRequest request, EtcdAttempt attempt, CancellationToken stop)
+        EtcdPath path,
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        EtcdAttempt attempt,
+        CancellationToken stop
+    )
         where TRequest : class
-        where TResponse : class =>
-        CallAsync(path, method, request, attempt, Login.Token, stop);
+        where TResponse : class => CallAsync(path, method, request, attempt, Login.Token, stop);
 
     private async Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
-        EtcdPath path, GrpcMethod<TRequest, TResponse> method, TRequest request, EtcdAttempt attempt, string? token, CancellationToken stop)
+        EtcdPath path,
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        EtcdAttempt attempt,
+        string? token,
+        CancellationToken stop
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -205,7 +238,11 @@ internal sealed class EtcdConnection : IDisposable
     }
 
     /// <summary>Opens a watch.</summary>
-    public async Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, EtcdAttempt attempt, CancellationToken stop)
+    public async Task<GrpcReply<IWatchStream>> WatchAsync(
+        WatchRequest request,
+        EtcdAttempt attempt,
+        CancellationToken stop
+    )
     {
         if (attempt.Endpoint.Channel(EtcdPath.Bulk) is not { } channel)
         {
@@ -238,7 +275,8 @@ internal sealed class EtcdConnection : IDisposable
     private static bool IsAtFault(GrpcStatus status, TimeSpan hadTime) =>
         status.Origin != GrpcOrigin.Deadline || hadTime >= FairTry;
 
-    private static GrpcStatus Dropped(EtcdEndpoint endpoint) => GrpcStatus.Broken("the endpoint is not in use any more").From(endpoint);
+    private static GrpcStatus Dropped(EtcdEndpoint endpoint) =>
+        GrpcStatus.Broken("the endpoint is not in use any more").From(endpoint);
 
     private TimeSpan Jitter()
     {

@@ -71,8 +71,13 @@ public sealed class EtcdDcs : IDcs, INameLeases
 
     /// <summary>Starts watching at once; the first picture comes when etcd answers.</summary>
     /// <param name="clock">Suspend-aware: deadlines of leases are counted by it.</param>
-    public static EtcdDcs Start(EtcdOptions options, EtcdTiming timing, TimeProvider clock, Random random, ILogger log) =>
-        Start(options, new EtcdConnection(options, timing, clock, random, log), clock, log);
+    public static EtcdDcs Start(
+        EtcdOptions options,
+        EtcdTiming timing,
+        TimeProvider clock,
+        Random random,
+        ILogger log
+    ) => Start(options, new EtcdConnection(options, timing, clock, random, log), clock, log);
 
     internal static EtcdDcs Start(EtcdOptions options, EtcdConnection connection, TimeProvider clock, ILogger log)
     {
@@ -104,7 +109,8 @@ public sealed class EtcdDcs : IDcs, INameLeases
         }
     }
 
-    public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) => _client.ReadAsync(notAfter, stop);
+    public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) =>
+        _client.ReadAsync(notAfter, stop);
 
     /// <summary>Whether this cluster has keys that only etcd's old v2 protocol shows.</summary>
     /// <remarks>The configured hosts may be only some of the members, and a member that does not serve the protocol does not know.</remarks>
@@ -118,22 +124,44 @@ public sealed class EtcdDcs : IDcs, INameLeases
             attempt =>
             {
                 asked = attempt.Endpoint;
-                return _connection.CallAsync(EtcdPath.Bulk, EtcdMethods.MemberList, new MemberListRequest(), attempt, stop);
+                return _connection.CallAsync(
+                    EtcdPath.Bulk,
+                    EtcdMethods.MemberList,
+                    new MemberListRequest(),
+                    attempt,
+                    stop
+                );
             },
             _connection.Now + patience,
-            stop);
+            stop
+        );
         if (reply.Message is not { } list)
         {
             return new OldKeys.Unclear($"etcd does not say who its members are: {reply.Status}");
         }
 
         var said = await OldKeySpace.AskAsync(
-            _options, OldKeySpace.Addresses(list, asked.Address, isProxy: !_connection.Discovers), patience, _clock, stop);
+            _options,
+            OldKeySpace.Addresses(list, asked.Address, isProxy: !_connection.Discovers),
+            patience,
+            _clock,
+            stop
+        );
 
         // Members may publish addresses that cannot be reached from here. The configured addresses can be reached, and they may name all members.
-        return said is OldKeys.Unclear && _connection.Discovers && _options.Endpoints.Distinct().Count() >= list.Members.Count
-            && await OldKeySpace.AskAsync(_options, [.. _options.Endpoints.Distinct().Select(url => ImmutableArray.Create(url))], patience, _clock, stop)
-                is not OldKeys.Unclear and var clear
+        return
+            said is OldKeys.Unclear
+            && _connection.Discovers
+            && _options.Endpoints.Distinct().Count() >= list.Members.Count
+            && await OldKeySpace.AskAsync(
+                _options,
+                [.. _options.Endpoints.Distinct().Select(url => ImmutableArray.Create(url))],
+                patience,
+                _clock,
+                stop
+            )
+                is not OldKeys.Unclear
+                    and var clear
             ? clear
             : said;
     }
@@ -148,11 +176,13 @@ public sealed class EtcdDcs : IDcs, INameLeases
             EtcdEffort.UntilDeadline,
             attempt => _connection.CallAsync(EtcdPath.Bulk, EtcdMethods.LeaseTimeToLive, request, attempt, stop),
             notAfter,
-            stop);
+            stop
+        );
         return reply.Message is { } answer ? new(TimeSpan.FromSeconds(answer.TTL), answer.Header.RaftTerm) : null;
     }
 
-    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) => _leader.AcquireAsync(notAfter, stop);
+    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) =>
+        _leader.AcquireAsync(notAfter, stop);
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) => _leader.TakeAsync(notAfter, stop);
 
@@ -162,7 +192,8 @@ public sealed class EtcdDcs : IDcs, INameLeases
     public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
         _leader.ReclaimAsync(over, notAfter, stop);
 
-    public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => _leader.ReleaseAsync(notAfter, stop);
+    public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) =>
+        _leader.ReleaseAsync(notAfter, stop);
 
     public async Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop)
     {
@@ -189,7 +220,8 @@ public sealed class EtcdDcs : IDcs, INameLeases
             EtcdEffort.Once,
             key => key?.Value == json && key.Lease == lease.Id,
             notAfter,
-            stop);
+            stop
+        );
         if (write.Outcome == WriteOutcome.Refused)
         {
             // Only a lease that does not exist can refuse this write; the next call gets a new one.
@@ -201,8 +233,13 @@ public sealed class EtcdDcs : IDcs, INameLeases
 
     public async Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop)
     {
-        var reply = await _connection
-            .RunAsync(EtcdPath.Lease, EtcdEffort.UntilDeadline, attempt => _lease.ProlongAsync(attempt, stop), notAfter, stop);
+        var reply = await _connection.RunAsync(
+            EtcdPath.Lease,
+            EtcdEffort.UntilDeadline,
+            attempt => _lease.ProlongAsync(attempt, stop),
+            notAfter,
+            stop
+        );
         if (!reply.IsOk)
         {
             _client.Fail(reply.Status);
@@ -211,34 +248,53 @@ public sealed class EtcdDcs : IDcs, INameLeases
         return reply.IsOk ? WriteOutcome.Written : WriteOutcome.Unknown;
     }
 
-    public async Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop)
+    public async Task<WriteOutcome> CreateAsync(
+        DcsRecord record,
+        string value,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         var name = DcsKeys.NameOf(record);
         using var own = _cache.BeginOwn(name, value);
         var isClaim = record == DcsRecord.Initialize && value.Length == 0;
-        var creating = isClaim && OwnMember() is { } member
-            ? _client.ClaimAsync(_self, member, notAfter, stop)
-            : _client.CreateKeyAsync(record, value, notAfter, stop);
+        var creating =
+            isClaim && OwnMember() is { } member
+                ? _client.ClaimAsync(_self, member, notAfter, stop)
+                : _client.CreateKeyAsync(record, value, notAfter, stop);
         return Noted(name, await creating);
     }
 
     public async Task<WriteOutcome> WriteAsync(
-        DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop)
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         using var own = _cache.BeginOwn(DcsKeys.NameOf(record), value);
-        return Noted(
-            DcsKeys.NameOf(record), await _client.WriteKeyAsync(record, value, expected, notAfter, stop));
+        return Noted(DcsKeys.NameOf(record), await _client.WriteKeyAsync(record, value, expected, notAfter, stop));
     }
 
-    public async Task<WriteOutcome> DeleteAsync(DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop)
+    public async Task<WriteOutcome> DeleteAsync(
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         using var own = _cache.BeginOwn(DcsKeys.NameOf(record), value: null);
-        return Noted(
-            DcsKeys.NameOf(record), await _client.DeleteKeyAsync(record, expected, notAfter, stop));
+        return Noted(DcsKeys.NameOf(record), await _client.DeleteKeyAsync(record, expected, notAfter, stop));
     }
 
     public async Task<WriteOutcome> WriteWhileLeadingAsync(
-        DcsRecord record, string? value, DcsVersion expected, Instant notAfter, CancellationToken stop)
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         if (_leader.Term is not { } term)
         {
@@ -247,7 +303,9 @@ public sealed class EtcdDcs : IDcs, INameLeases
 
         using var own = _cache.BeginOwn(DcsKeys.NameOf(record), value);
         return Noted(
-            DcsKeys.NameOf(record), await _client.WriteKeyWhileLeadingAsync(_self, term, record, value, expected, notAfter, stop));
+            DcsKeys.NameOf(record),
+            await _client.WriteKeyWhileLeadingAsync(_self, term, record, value, expected, notAfter, stop)
+        );
     }
 
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
@@ -280,14 +338,22 @@ public sealed class EtcdDcs : IDcs, INameLeases
     /// <summary>The own lease, granted if there is none or its length has changed.</summary>
     private async Task<LeaseState?> LeaseAsync(Instant notAfter, CancellationToken stop)
     {
-        if (_lease.Current is { } current && current.Asked == _connection.Timing.Ttl
-            && current.Epoch == _connection.Guard.Epoch)
+        if (
+            _lease.Current is { } current
+            && current.Asked == _connection.Timing.Ttl
+            && current.Epoch == _connection.Guard.Epoch
+        )
         {
             return current;
         }
 
-        var reply = await _connection
-            .RunAsync(EtcdPath.Lease, EtcdEffort.Once, attempt => _lease.ProlongAsync(attempt, stop), notAfter, stop);
+        var reply = await _connection.RunAsync(
+            EtcdPath.Lease,
+            EtcdEffort.Once,
+            attempt => _lease.ProlongAsync(attempt, stop),
+            notAfter,
+            stop
+        );
         if (!reply.IsOk)
         {
             _client.Fail(reply.Status);

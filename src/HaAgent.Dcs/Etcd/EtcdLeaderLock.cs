@@ -15,7 +15,15 @@ namespace HaAgent.Dcs.Etcd;
 /// Every try first reads the store and does not rely on earlier tries. So if a reply was lost, the next try finds the effect: the own name on
 /// the own lease, which only this process can have written.
 /// </remarks>
-internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPicture picture, KeyCache cache, DcsKeys keys, NodeName self, ILogger log)
+internal sealed class EtcdLeaderLock(
+    EtcdClient client,
+    EtcdLease lease,
+    EtcdPicture picture,
+    KeyCache cache,
+    DcsKeys keys,
+    NodeName self,
+    ILogger log
+)
 {
     /// <summary>A lease that is younger than this is not renewed before a race.</summary>
     private static readonly TimeSpan YoungLease = TimeSpan.FromSeconds(1);
@@ -64,9 +72,14 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
     public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop)
     {
         var (status, failsafe) = (Seen(DcsRecord.Status), Seen(DcsRecord.Failsafe));
-        return PutAnewAsync(id => EtcdTransactions.Acquire(keys.LeaderPath, self.Value, id, status, failsafe), notAfter, stop);
+        return PutAnewAsync(
+            id => EtcdTransactions.Acquire(keys.LeaderPath, self.Value, id, status, failsafe),
+            notAfter,
+            stop
+        );
 
-        (string, long) Seen(DcsRecord record) => (keys.PathOf(record), cache.Find(DcsKeys.NameOf(record))?.ModRevision ?? 0);
+        (string, long) Seen(DcsRecord record) =>
+            (keys.PathOf(record), cache.Find(DcsKeys.NameOf(record))?.ModRevision ?? 0);
     }
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) =>
@@ -129,7 +142,8 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
             EtcdEffort.UntilDeadline,
             key => !IsOurs(key),
             notAfter,
-            stop);
+            stop
+        );
         if (write.Revision > 0)
         {
             cache.Learn(DcsKeys.Leader, write.Key, write.Revision);
@@ -142,7 +156,8 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
     /// <summary>Whether a key with the own name is bound to the lease of another agent, or may be.</summary>
     private bool MayBeNamesakes(StoredKey key) =>
-        key.Lease != 0 && !_ownLeases.Contains(key.Lease)
+        key.Lease != 0
+        && !_ownLeases.Contains(key.Lease)
         && (IsNameUnclear || (!MayBeRestored && (_hasHeld || IsOfLaterAgent(key.Lease))));
 
     /// <summary>A restore of etcd can bring back the key of any earlier agent of this node.</summary>
@@ -153,7 +168,10 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
         _inherited is { } inherited && !inherited.Contains(leaseId) && cache.HasHeldMemberKey(leaseId);
 
     private async Task<LeaseAnswer> RunAsync(
-        Func<EtcdAttempt, Task<GrpcReply<LeaseAnswer>>> attempt, Instant notAfter, CancellationToken stop)
+        Func<EtcdAttempt, Task<GrpcReply<LeaseAnswer>>> attempt,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         using var own = cache.BeginOwn(DcsKeys.Leader, self.Value);
         var reply = await _connection.RunAsync(EtcdPath.Lease, EtcdEffort.UntilDeadline, attempt, notAfter, stop);
@@ -171,7 +189,11 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
         return answer;
     }
 
-    private async Task<GrpcReply<LeaseAnswer>> RenewOnceAsync(bool mayCreate, EtcdAttempt attempt, CancellationToken stop)
+    private async Task<GrpcReply<LeaseAnswer>> RenewOnceAsync(
+        bool mayCreate,
+        EtcdAttempt attempt,
+        CancellationToken stop
+    )
     {
         var prolonged = await lease.ProlongAsync(attempt, stop);
         if (prolonged.Message is not { } current)
@@ -190,7 +212,11 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
         if (key is null && mayCreate)
         {
             return await PutAsync(
-                current, id => EtcdTransactions.Create(keys.LeaderPath, self.Value, id), attempt, stop);
+                current,
+                id => EtcdTransactions.Create(keys.LeaderPath, self.Value, id),
+                attempt,
+                stop
+            );
         }
 
         if (!IsOurs(key) || key.Lease == current.Id)
@@ -200,17 +226,31 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
         if (MayBeNamesakes(key))
         {
-            return GrpcReply<LeaseAnswer>.Of(_hasHeld
-                ? LeaseAnswer.NotHeld($"another agent of the same name has put the leader key on its lease {key.Lease:x}: give each member a name of its own")
-                : LeaseAnswer.Unknown($"the leader key hangs on lease {key.Lease:x}, which may be that of another agent of the same name"));
+            return GrpcReply<LeaseAnswer>.Of(
+                _hasHeld
+                    ? LeaseAnswer.NotHeld(
+                        $"another agent of the same name has put the leader key on its lease {key.Lease:x}: give each member a name of its own"
+                    )
+                    : LeaseAnswer.Unknown(
+                        $"the leader key hangs on lease {key.Lease:x}, which may be that of another agent of the same name"
+                    )
+            );
         }
 
         DcsLog.LeaderKeyMoves(log, key.Lease, current.Id);
         return await PutAsync(
             current,
-            id => EtcdTransactions.Move(keys.LeaderPath, self.Value, id, _createRevision, mayCreate && _createRevision is null),
+            id =>
+                EtcdTransactions.Move(
+                    keys.LeaderPath,
+                    self.Value,
+                    id,
+                    _createRevision,
+                    mayCreate && _createRevision is null
+                ),
             attempt,
-            stop);
+            stop
+        );
     }
 
     private Task<LeaseAnswer> PutAnewAsync(Func<long, TxnRequest> transaction, Instant notAfter, CancellationToken stop)
@@ -225,12 +265,17 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
                     : GrpcReply<LeaseAnswer>.Failed(fresh.Status);
             },
             notAfter,
-            stop);
+            stop
+        );
     }
 
     /// <summary>A transaction that binds the leader key to the own lease.</summary>
     private async Task<GrpcReply<LeaseAnswer>> PutAsync(
-        LeaseState current, Func<long, TxnRequest> transaction, EtcdAttempt attempt, CancellationToken stop)
+        LeaseState current,
+        Func<long, TxnRequest> transaction,
+        EtcdAttempt attempt,
+        CancellationToken stop
+    )
     {
         if (IsNameUnclear)
         {
@@ -238,8 +283,13 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
         }
 
         _ownLeases.Add(current.Id);
-        var reply = await _connection
-            .CallAsync(EtcdPath.Lease, EtcdMethods.Txn, transaction(current.Id), attempt, stop);
+        var reply = await _connection.CallAsync(
+            EtcdPath.Lease,
+            EtcdMethods.Txn,
+            transaction(current.Id),
+            attempt,
+            stop
+        );
         if (reply.Message is { } response)
         {
             var key = Learn(EtcdTransactions.KeyAfter(response), response.Header);
@@ -266,19 +316,28 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
     {
         if (header.ClusterId != current.Cluster)
         {
-            return GrpcReply<LeaseAnswer>.Failed(GrpcStatus.Unconfirmed(
-                $"cluster {header.ClusterId:x} answers, the lease is of cluster {current.Cluster:x}"));
+            return GrpcReply<LeaseAnswer>.Failed(
+                GrpcStatus.Unconfirmed(
+                    $"cluster {header.ClusterId:x} answers, the lease is of cluster {current.Cluster:x}"
+                )
+            );
         }
 
         if (current.Epoch != _connection.Guard.Epoch)
         {
             return GrpcReply<LeaseAnswer>.Failed(
-                GrpcStatus.Unconfirmed("etcd was replaced or restored after the lease was renewed"));
+                GrpcStatus.Unconfirmed("etcd was replaced or restored after the lease was renewed")
+            );
         }
 
         if (key is null)
         {
-            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld("the leader key does not exist") with { IsFree = true });
+            return GrpcReply<LeaseAnswer>.Of(
+                LeaseAnswer.NotHeld("the leader key does not exist") with
+                {
+                    IsFree = true,
+                }
+            );
         }
 
         if (key.Value != self.Value)
@@ -289,7 +348,9 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
 
         if (key.Lease != current.Id)
         {
-            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld($"the leader key hangs on lease {key.Lease:x}, not on {current.Id:x}"));
+            return GrpcReply<LeaseAnswer>.Of(
+                LeaseAnswer.NotHeld($"the leader key hangs on lease {key.Lease:x}, not on {current.Id:x}")
+            );
         }
 
         if (_createRevision is { } known && key.CreateRevision != known)
@@ -301,15 +362,22 @@ internal sealed class EtcdLeaderLock(EtcdClient client, EtcdLease lease, EtcdPic
         // answered by the leader that lost it, and the lease could end a TTL after that election, before a TTL from now.
         if (header.RaftTerm != current.Term)
         {
-            return GrpcReply<LeaseAnswer>.Failed(GrpcStatus.Unconfirmed(
-                $"the lease was prolonged in raft term {current.Term}, the key read in term {header.RaftTerm}"));
+            return GrpcReply<LeaseAnswer>.Failed(
+                GrpcStatus.Unconfirmed(
+                    $"the lease was prolonged in raft term {current.Term}, the key read in term {header.RaftTerm}"
+                )
+            );
         }
 
         _createRevision = key.CreateRevision;
         _term = new(current.Id, key.CreateRevision);
         (_hasHeld, _heldInEpoch) = (true, _connection.Guard.Epoch);
         return GrpcReply<LeaseAnswer>.Of(
-            new(LeaseOutcome.Held, current.SentAt, current.GuaranteedFor, $"lease {current.Id:x}") { LeaseId = current.Id });
+            new(LeaseOutcome.Held, current.SentAt, current.GuaranteedFor, $"lease {current.Id:x}")
+            {
+                LeaseId = current.Id,
+            }
+        );
     }
 
     private StoredKey? Learn(KeyValue? key, ResponseHeader header)

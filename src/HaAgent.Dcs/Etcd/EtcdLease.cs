@@ -11,7 +11,14 @@ namespace HaAgent.Dcs.Etcd;
 /// <param name="SentAt">Taken before the request left that granted or last prolonged it.</param>
 /// <param name="GuaranteedFor">From then: the smaller of the TTL asked and the one answered. Zero: it has expired.</param>
 /// <param name="Term">Raft term of the answer, and the cluster that gave it.</param>
-internal sealed record LeaseState(long Id, TimeSpan Asked, Instant SentAt, TimeSpan GuaranteedFor, ulong Term, ulong Cluster)
+internal sealed record LeaseState(
+    long Id,
+    TimeSpan Asked,
+    Instant SentAt,
+    TimeSpan GuaranteedFor,
+    ulong Term,
+    ulong Cluster
+)
 {
     /// <summary>The <see cref="TermGuard.Epoch"/> when that request was sent.</summary>
     public long Epoch { get; init; }
@@ -36,7 +43,11 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         FreshAsync(notOlderThan: TimeSpan.Zero, attempt, stop);
 
     /// <summary>The lease as it is, if its last request is no older than this. Otherwise the same as <see cref="ProlongAsync"/>.</summary>
-    public async Task<GrpcReply<LeaseState>> FreshAsync(TimeSpan notOlderThan, EtcdAttempt attempt, CancellationToken stop)
+    public async Task<GrpcReply<LeaseState>> FreshAsync(
+        TimeSpan notOlderThan,
+        EtcdAttempt attempt,
+        CancellationToken stop
+    )
     {
         var lease = _current;
         if (lease is null || lease.Asked != connection.Timing.Ttl)
@@ -51,7 +62,11 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         }
 
         // In an older raft term, a member that was already cut off may have renewed the lease.
-        if (notOlderThan > TimeSpan.Zero && connection.Now - lease.SentAt <= notOlderThan && lease.Term == connection.Guard.Term)
+        if (
+            notOlderThan > TimeSpan.Zero
+            && connection.Now - lease.SentAt <= notOlderThan
+            && lease.Term == connection.Guard.Term
+        )
         {
             return GrpcReply<LeaseState>.Of(lease);
         }
@@ -84,7 +99,11 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
     /// Two callers may find at the same moment that there is no lease: the loop in a race, and the regular work. If each used its own, the
     /// leader key could be bound to one lease while the other one is renewed.
     /// </remarks>
-    private async Task<GrpcReply<LeaseState>> GrantAsync(LeaseState? before, EtcdAttempt attempt, CancellationToken stop)
+    private async Task<GrpcReply<LeaseState>> GrantAsync(
+        LeaseState? before,
+        EtcdAttempt attempt,
+        CancellationToken stop
+    )
     {
         var asked = connection.Timing.Ttl;
         var sentAt = connection.Now;
@@ -99,15 +118,24 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         var answered = TimeSpan.FromSeconds(granted.TTL);
         if (answered > asked)
         {
-            connection.Notices.Add(string.Create(
-                CultureInfo.InvariantCulture,
-                $"etcd raised the TTL of {asked.TotalSeconds:0.###} s to {granted.TTL} s (about 1.5 of its election timeouts): "
-                + $"a failover takes up to {granted.TTL} s, although a leader counts only {asked.TotalSeconds:0.###} s"));
+            connection.Notices.Add(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"etcd raised the TTL of {asked.TotalSeconds:0.###} s to {granted.TTL} s (about 1.5 of its election timeouts): "
+                        + $"a failover takes up to {granted.TTL} s, although a leader counts only {asked.TotalSeconds:0.###} s"
+                )
+            );
         }
 
         DcsLog.LeaseGranted(log, granted.ID, answered.TotalSeconds);
         var lease = new LeaseState(
-            granted.ID, asked, sentAt, Smaller(asked, answered), granted.Header.RaftTerm, granted.Header.ClusterId)
+            granted.ID,
+            asked,
+            sentAt,
+            Smaller(asked, answered),
+            granted.Header.RaftTerm,
+            granted.Header.ClusterId
+        )
         {
             Epoch = epoch,
         };
@@ -126,7 +154,11 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         return GrpcReply<LeaseState>.Of(lease);
     }
 
-    private async Task<GrpcReply<LeaseState>> KeepAliveAsync(LeaseState lease, EtcdAttempt attempt, CancellationToken stop)
+    private async Task<GrpcReply<LeaseState>> KeepAliveAsync(
+        LeaseState lease,
+        EtcdAttempt attempt,
+        CancellationToken stop
+    )
     {
         var sentAt = connection.Now;
         var epoch = connection.Guard.Epoch;
@@ -142,7 +174,9 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         if (answer.ID != lease.Id)
         {
-            return GrpcReply<LeaseState>.Failed(GrpcStatus.Unconfirmed($"the answer is about lease {answer.ID:x}, not {lease.Id:x}"));
+            return GrpcReply<LeaseState>.Failed(
+                GrpcStatus.Unconfirmed($"the answer is about lease {answer.ID:x}, not {lease.Id:x}")
+            );
         }
 
         if (answer.Header.ClusterId != lease.Cluster)

@@ -17,7 +17,9 @@ internal sealed record EtcdUser(string Name, string Password)
 /// <param name="Authenticate">Sends user and password.</param>
 /// <param name="MayLead">Whether the user of this token may read the cluster's keys and write the leader key. It changes nothing.</param>
 internal readonly record struct LoginCalls(
-    Func<AuthenticateRequest, Task<GrpcReply<AuthenticateResponse>>> Authenticate, Func<string, Task<GrpcStatus>> MayLead);
+    Func<AuthenticateRequest, Task<GrpcReply<AuthenticateResponse>>> Authenticate,
+    Func<string, Task<GrpcStatus>> MayLead
+);
 
 /// <summary>Our user at etcd, and the token that etcd gave for it. Safe for concurrent use.</summary>
 /// <remarks>
@@ -81,7 +83,11 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
         }
 
         // A role belongs to the user's name, so a new password needs no check.
-        if (_user is { } known && known.Name != offered.Name && await etcd.MayLead(accepted.Token) is { IsOk: false } denied)
+        if (
+            _user is { } known
+            && known.Name != offered.Name
+            && await etcd.MayLead(accepted.Token) is { IsOk: false } denied
+        )
         {
             DcsLog.UserMayNotLead(log, offered.Name, denied.ToString());
             return denied;
@@ -120,7 +126,8 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
     /// "authentication failed" and "user name is empty" have the same code. In the answer to a login, or to a request without a user, it can
     /// only mean that.
     /// </summary>
-    private static bool IsRefusal(GrpcStatus status) => status is { Origin: GrpcOrigin.Server, Code: StatusCode.InvalidArgument };
+    private static bool IsRefusal(GrpcStatus status) =>
+        status is { Origin: GrpcOrigin.Server, Code: StatusCode.InvalidArgument };
 
     /// <summary>Remembers a definite refusal, and logs it once.</summary>
     public void NoteRefusal(GrpcStatus status)
@@ -133,10 +140,16 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
 
         var (name, password) = ($"{sectionName}.username", $"{sectionName}.password");
         var refused = (_offered ?? _user) is { } known
-            ? new ConfigurationException(name, known.Name,
-                $"etcd does not let this user in with the password of {password}: {status}. Correct the two, or give etcd this user.")
-            : new ConfigurationException(name, null,
-                $"is not set, but etcd wants a user and a password: {status}. Set {name} and {password}.");
+            ? new ConfigurationException(
+                name,
+                known.Name,
+                $"etcd does not let this user in with the password of {password}: {status}. Correct the two, or give etcd this user."
+            )
+            : new ConfigurationException(
+                name,
+                null,
+                $"is not set, but etcd wants a user and a password: {status}. Set {name} and {password}."
+            );
         _refused = refused;
         notices.Add(refused.Message);
     }

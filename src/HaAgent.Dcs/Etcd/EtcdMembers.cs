@@ -28,8 +28,13 @@ internal sealed class EtcdMembers(EtcdConnection connection, ILogger log)
 
     private async Task RefreshAsync(EtcdAttempt attempt, CancellationToken stop)
     {
-        var reply = await connection
-            .CallAsync(EtcdPath.Bulk, EtcdMethods.MemberList, new MemberListRequest(), attempt, stop);
+        var reply = await connection.CallAsync(
+            EtcdPath.Bulk,
+            EtcdMethods.MemberList,
+            new MemberListRequest(),
+            attempt,
+            stop
+        );
         if (reply.Message is not { } list)
         {
             return;
@@ -50,13 +55,15 @@ internal sealed class EtcdMembers(EtcdConnection connection, ILogger log)
         }
 
         connection.Endpoints.Learn(attempt.Endpoint, others, members);
-        DcsLog.MembersLearned(log, string.Join(", ", others.Select(url => url.Authority).Prepend(attempt.Endpoint.ToString())));
+        DcsLog.MembersLearned(
+            log,
+            string.Join(", ", others.Select(url => url.Authority).Prepend(attempt.Endpoint.ToString()))
+        );
     }
 
     private async Task LearnVersionAsync(EtcdAttempt attempt, CancellationToken stop)
     {
-        var reply = await connection
-            .CallAsync(EtcdPath.Bulk, EtcdMethods.Status, new StatusRequest(), attempt, stop);
+        var reply = await connection.CallAsync(EtcdPath.Bulk, EtcdMethods.Status, new StatusRequest(), attempt, stop);
         if (reply.Message is not { } status)
         {
             return;

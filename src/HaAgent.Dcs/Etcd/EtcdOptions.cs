@@ -49,7 +49,14 @@ public sealed class EtcdOptions
     /// <param name="sectionName">For messages.</param>
     /// <exception cref="Core.Settings.ConfigurationException">A setting is missing, malformed, or names a file that cannot be used.</exception>
     public static EtcdOptions Read(
-        JsonObject section, string scope, string? @namespace, string memberName, string sectionName = "etcd3") =>
+        JsonObject section,
+        string scope,
+        string? @namespace,
+        string memberName,
+        string sectionName = "etcd3"
+    ) =>
         new EtcdOptionsReader(section, sectionName).Read(
-            new DcsKeys(string.IsNullOrEmpty(@namespace) ? "service" : @namespace, scope), new NodeName(memberName));
+            new DcsKeys(string.IsNullOrEmpty(@namespace) ? "service" : @namespace, scope),
+            new NodeName(memberName)
+        );
 }

@@ -45,7 +45,9 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             Keys = keys,
             Self = self,
             User = username is null ? null : new(username, password!), // checked above
-            Tls = secure ? Http2Handlers.Tls(Certificates("cacert"), EtcdCertificates.Client(this), EtcdCertificates.Chain(this)) : null,
+            Tls = secure
+                ? Http2Handlers.Tls(Certificates("cacert"), EtcdCertificates.Client(this), EtcdCertificates.Chain(this))
+                : null,
         };
     }
 
@@ -56,12 +58,13 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     private System.Security.Cryptography.X509Certificates.X509Certificate2Collection? Certificates(string name) =>
         EtcdCertificates.Authorities(this, name);
 
-    private string Protocol() => Text("protocol") switch
-    {
-        null => Uri.UriSchemeHttp,
-        ("http" or "https") and var protocol => protocol,
-        _ => throw Bad("protocol", "must be http or https."),
-    };
+    private string Protocol() =>
+        Text("protocol") switch
+        {
+            null => Uri.UriSchemeHttp,
+            ("http" or "https") and var protocol => protocol,
+            _ => throw Bad("protocol", "must be http or https."),
+        };
 
     /// <summary>The first setting that names a certificate or a key; null if there is none.</summary>
     private string? TlsFile() => Array.Find(TlsFiles, name => Text(name) is not null);
@@ -122,17 +125,26 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
         }
 
         throw new ConfigurationException(
-            sectionName, null, "says nothing of where etcd is; give host, hosts, url, proxy or srv.");
+            sectionName,
+            null,
+            "says nothing of where etcd is; give host, hosts, url, proxy or srv."
+        );
     }
 
     private Uri Url(string name)
     {
-        if (!Uri.TryCreate(Text(name), UriKind.Absolute, out var url) || url.Host.Length == 0
+        if (
+            !Uri.TryCreate(Text(name), UriKind.Absolute, out var url)
+            || url.Host.Length == 0
             || !url.OriginalString.Contains("://", StringComparison.Ordinal) // Uri also takes backslashes
-            || (url.Scheme != Uri.UriSchemeHttp && url.Scheme != Uri.UriSchemeHttps))
+            || (url.Scheme != Uri.UriSchemeHttp && url.Scheme != Uri.UriSchemeHttps)
+        )
         {
             throw new ConfigurationException(
-                $"{sectionName}.{name}", null, "is not a URL such as http://host:2379 or https://host:2379.");
+                $"{sectionName}.{name}",
+                null,
+                "is not a URL such as http://host:2379 or https://host:2379."
+            );
         }
 
         // Uri leaves out a port that is its scheme's default, but https://host:443 does not mean https://host:2379.
@@ -145,10 +157,17 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     {
         var protocol = Protocol();
         var defaultPort = ValueParsers.Integer(section["port"]) is > 0 and <= 65535 and var given ? given : DefaultPort;
-        if (ValueParsers.HostAndPort(text, (int)defaultPort) is not var (host, port) || host.Length == 0
-            || Uri.CheckHostName(host) == UriHostNameType.Unknown)
+        if (
+            ValueParsers.HostAndPort(text, (int)defaultPort) is not var (host, port)
+            || host.Length == 0
+            || Uri.CheckHostName(host) == UriHostNameType.Unknown
+        )
         {
-            throw new ConfigurationException($"{sectionName}.{name}", text, "is not host or host:port (an IPv6 address in brackets).");
+            throw new ConfigurationException(
+                $"{sectionName}.{name}",
+                text,
+                "is not host or host:port (an IPv6 address in brackets)."
+            );
         }
 
         return new UriBuilder(protocol, host, port).Uri;

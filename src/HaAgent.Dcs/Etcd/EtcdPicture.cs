@@ -63,7 +63,13 @@ internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, Dcs
     {
         var sentAt = connection.Now;
         var cached = cache.Snapshot();
-        var reply = await connection.CallAsync(path, EtcdMethods.Range, EtcdTransactions.ReadPrefix(keys.Prefix), attempt, stop);
+        var reply = await connection.CallAsync(
+            path,
+            EtcdMethods.Range,
+            EtcdTransactions.ReadPrefix(keys.Prefix),
+            attempt,
+            stop
+        );
         if (reply.Message is not { } range)
         {
             return GrpcReply<KeysRead>.Failed(reply.Status);

@@ -3,8 +3,11 @@ namespace HaAgent.Dcs.Etcd;
 /// <summary>The timing that requests and freshness are derived from.</summary>
 public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
 {
-    public static readonly EtcdTiming Default =
-        new(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
+    public static readonly EtcdTiming Default = new(
+        TimeSpan.FromSeconds(30),
+        TimeSpan.FromSeconds(10),
+        TimeSpan.FromSeconds(10)
+    );
 
     private static readonly TimeSpan LongestLoopWait = TimeSpan.FromSeconds(10);
 

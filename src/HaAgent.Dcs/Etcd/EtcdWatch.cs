@@ -27,7 +27,14 @@ internal sealed class EtcdWatch : IAsyncDisposable
     private volatile int _failure = (int)DcsFailure.TimedOut;
     private bool _wasFresh;
 
-    public EtcdWatch(EtcdClient client, EtcdPicture picture, KeyCache cache, DcsKeys keys, TimeProvider clock, ILogger log)
+    public EtcdWatch(
+        EtcdClient client,
+        EtcdPicture picture,
+        KeyCache cache,
+        DcsKeys keys,
+        TimeProvider clock,
+        ILogger log
+    )
     {
         _client = client;
         _connection = client.Connection;
@@ -133,7 +140,10 @@ internal sealed class EtcdWatch : IAsyncDisposable
         var running = session.RunAsync(ending);
         var began = _connection.Now;
         var warned = false;
-        while (await Task.WhenAny(running, Task.Delay(warned ? EndsWithin : LookEvery, _clock, CancellationToken.None)) != running)
+        while (
+            await Task.WhenAny(running, Task.Delay(warned ? EndsWithin : LookEvery, _clock, CancellationToken.None))
+            != running
+        )
         {
             if (!ending.IsCancellationRequested && IsFresh(Instant.Max(began, session.CheckedAt)))
             {
@@ -144,14 +154,22 @@ internal sealed class EtcdWatch : IAsyncDisposable
             {
                 DcsLog.WatchLeftBehind(_log, _keys.Prefix, endpoint.ToString(), session.Phase);
                 _ = running.ContinueWith(
-                    late => late.Exception?.Handle(_ => true), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                    late => late.Exception?.Handle(_ => true),
+                    CancellationToken.None,
+                    TaskContinuationOptions.ExecuteSynchronously,
+                    TaskScheduler.Default
+                );
                 stop.ThrowIfCancellationRequested();
                 return GrpcStatus.TimedOut($"the watch did not end ({session.Phase})");
             }
 
             warned = true;
-            await ending.CancelOnPumpOrPoolAsync().WaitAsync(EndsWithin, _clock, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await ending
+                .CancelOnPumpOrPoolAsync()
+                .WaitAsync(EndsWithin, _clock, CancellationToken.None)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
         }
 
         try

@@ -27,10 +27,12 @@ internal sealed class EtcdWatchSession(
     DcsKeys keys,
     EtcdEndpoint endpoint,
     TimeProvider clock,
-    ILogger log)
+    ILogger log
+)
 {
-    private static readonly GrpcStatus Replaced =
-        GrpcStatus.Unconfirmed("another cluster answers, or this one was restored");
+    private static readonly GrpcStatus Replaced = GrpcStatus.Unconfirmed(
+        "another cluster answers, or this one was restored"
+    );
 
     private long _deliveredAt;
     private long _checkedAt;
@@ -56,7 +58,11 @@ internal sealed class EtcdWatchSession(
         // The watch does not have to deliver what is already known.
         NoteDelivery();
         _phase = "opening the watch";
-        var opened = await connection.WatchAsync(EtcdTransactions.Watch(keys.Prefix, revision + 1), attempt, ending.Token);
+        var opened = await connection.WatchAsync(
+            EtcdTransactions.Watch(keys.Prefix, revision + 1),
+            attempt,
+            ending.Token
+        );
         if (opened.Message is not { } stream)
         {
             return opened.Status;
@@ -84,7 +90,11 @@ internal sealed class EtcdWatchSession(
     }
 
     private async Task<GrpcStatus> ReadEventsAsync(
-        IWatchStream stream, long epoch, long readRevision, CancellationToken ending)
+        IWatchStream stream,
+        long epoch,
+        long readRevision,
+        CancellationToken ending
+    )
     {
         var events = new List<(string Name, long Revision, StoredKey? Key)>();
         while (true)
@@ -110,9 +120,12 @@ internal sealed class EtcdWatchSession(
             if (response.Canceled)
             {
                 // Compaction, a lost permission or token: whatever it was, the next session begins with a range.
-                return GrpcStatus.Unconfirmed(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"etcd ended the watch: {response.CancelReason} (compacted up to {response.CompactRevision})"));
+                return GrpcStatus.Unconfirmed(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"etcd ended the watch: {response.CancelReason} (compacted up to {response.CompactRevision})"
+                    )
+                );
             }
 
             events.AddRange(response.Events.Select(Happened));
@@ -148,17 +161,26 @@ internal sealed class EtcdWatchSession(
                 return Replaced;
             }
 
-            owedSince = IsOwed(owedSince) ? owedSince : IsOwed(picture.NewsAt) ? picture.NewsAt : null;
+            owedSince =
+                IsOwed(owedSince) ? owedSince
+                : IsOwed(picture.NewsAt) ? picture.NewsAt
+                : null;
             var dueAt = (owedSince + connection.TryTime) ?? Instant.Never;
-            await changed.WaitAsync(Instant.Min(dueAt, ReadAt).WaitFrom(connection.Now), clock, ending)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext); // it looks again in either case
+            await changed
+                .WaitAsync(Instant.Min(dueAt, ReadAt).WaitFrom(connection.Now), clock, ending)
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                ); // it looks again in either case
             ending.ThrowIfCancellationRequested();
             if (dueAt <= connection.Now && IsOwed(owedSince))
             {
                 return GrpcStatus.TimedOut("the watch does not deliver what a read has shown");
             }
 
-            if (ReadAt <= connection.Now && await ReadAsync(NextAttempt(), ending) is { IsOk: false, Status: var status })
+            if (
+                ReadAt <= connection.Now
+                && await ReadAsync(NextAttempt(), ending) is { IsOk: false, Status: var status }
+            )
             {
                 return status;
             }
@@ -175,9 +197,17 @@ internal sealed class EtcdWatchSession(
 
     private EtcdAttempt NextAttempt() => new(endpoint, connection.Now + connection.TryTime);
 
-    private Task<GrpcReply<KeysRead>> ReadAsync(EtcdAttempt attempt, CancellationToken ending) => connection.AuthenticatedAsync(
-        EtcdPath.Bulk, at => picture.ReadAsync(EtcdPath.Bulk, at, ending), attempt, ending);
+    private Task<GrpcReply<KeysRead>> ReadAsync(EtcdAttempt attempt, CancellationToken ending) =>
+        connection.AuthenticatedAsync(
+            EtcdPath.Bulk,
+            at => picture.ReadAsync(EtcdPath.Bulk, at, ending),
+            attempt,
+            ending
+        );
 
     /// <summary>Waits until a task has ended. Its result is used elsewhere, or it was cancelled.</summary>
-    private static async Task Settled(Task task) => await task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    private static async Task Settled(Task task) =>
+        await task.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+        );
 }

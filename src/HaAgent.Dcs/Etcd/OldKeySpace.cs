@@ -12,9 +12,7 @@ namespace HaAgent.Dcs.Etcd;
 /// <summary>What etcd's old v2 protocol shows of a cluster. Its keys are separate from those of v3, and a v3 client never sees them.</summary>
 public abstract record OldKeys
 {
-    private OldKeys()
-    {
-    }
+    private OldKeys() { }
 
     /// <summary>There are none. A member that serves the protocol said so, or no member serves it.</summary>
     public sealed record None : OldKeys;
@@ -37,7 +35,13 @@ internal static class OldKeySpace
     private const int LongestAnswer = 1 << 24; // bytes; a cluster's keys are some thousands
 
     /// <summary>The answer of one member. If it has several addresses, the first value in this list wins.</summary>
-    internal enum Answer { HasKeys, NoKeys, NotServed, Unclear }
+    internal enum Answer
+    {
+        HasKeys,
+        NoKeys,
+        NotServed,
+        Unclear,
+    }
 
     /// <summary>The addresses of each member that runs.</summary>
     /// <param name="answered">The address that gave the list. It belongs to that member, whatever addresses the member publishes.</param>
@@ -45,17 +49,33 @@ internal static class OldKeySpace
     internal static ImmutableArray<ImmutableArray<Uri>> Addresses(MemberListResponse list, Uri answered, bool isProxy)
     {
         // If several members publish the same address (etcd's default is http://localhost:2379), it leads to one of them at most.
-        var own = list.Members.SelectMany(member => member.ClientURLs.Distinct()).CountBy(url => url).Where(named => named.Value == 1)
-            .Select(named => named.Key).ToHashSet();
-        var members = list.Members.Where(member => member.ClientURLs.Count > 0).Select(member => member.ClientURLs
-            .Where(own.Contains).Select(EtcdMembers.Address).OfType<Uri>()
-            .Concat(!isProxy && member.ID == list.Header.MemberId ? [answered] : [])
-            .Distinct().ToImmutableArray());
+        var own = list
+            .Members.SelectMany(member => member.ClientURLs.Distinct())
+            .CountBy(url => url)
+            .Where(named => named.Value == 1)
+            .Select(named => named.Key)
+            .ToHashSet();
+        var members = list
+            .Members.Where(member => member.ClientURLs.Count > 0)
+            .Select(member =>
+                member
+                    .ClientURLs.Where(own.Contains)
+                    .Select(EtcdMembers.Address)
+                    .OfType<Uri>()
+                    .Concat(!isProxy && member.ID == list.Header.MemberId ? [answered] : [])
+                    .Distinct()
+                    .ToImmutableArray()
+            );
         return isProxy ? [.. members, [answered]] : [.. members];
     }
 
     public static async Task<OldKeys> AskAsync(
-        EtcdOptions options, ImmutableArray<ImmutableArray<Uri>> members, TimeSpan patience, TimeProvider clock, CancellationToken stop)
+        EtcdOptions options,
+        ImmutableArray<ImmutableArray<Uri>> members,
+        TimeSpan patience,
+        TimeProvider clock,
+        CancellationToken stop
+    )
     {
         using var deadline = new CancellationTokenSource(patience, clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
@@ -70,13 +90,21 @@ internal static class OldKeySpace
             http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", credentials);
         }
 
-        var path = "/v2/keys" + string.Join('/', options.Keys.Prefix.TrimEnd('/').Split('/').Select(Uri.EscapeDataString));
-        var answers = await Task.WhenAll(members.Select(async member =>
-        {
-            var asked = member.Where(options.Allows).Select(url => AskOneAsync(http, new Uri(url, path), either.Token));
-            var said = await Task.WhenAll(asked).ConfigureAwait(false);
-            return said.Length > 0 ? said.MinBy(one => one.Answer) : ("a member", Answer.Unclear, "names no address of its own");
-        })).ConfigureAwait(false);
+        var path =
+            "/v2/keys" + string.Join('/', options.Keys.Prefix.TrimEnd('/').Split('/').Select(Uri.EscapeDataString));
+        var answers = await Task.WhenAll(
+                members.Select(async member =>
+                {
+                    var asked = member
+                        .Where(options.Allows)
+                        .Select(url => AskOneAsync(http, new Uri(url, path), either.Token));
+                    var said = await Task.WhenAll(asked).ConfigureAwait(false);
+                    return said.Length > 0
+                        ? said.MinBy(one => one.Answer)
+                        : ("a member", Answer.Unclear, "names no address of its own");
+                })
+            )
+            .ConfigureAwait(false);
         stop.ThrowIfCancellationRequested();
         return Verdict(answers);
     }
@@ -94,7 +122,9 @@ internal static class OldKeySpace
             return new OldKeys.None();
         }
 
-        return new OldKeys.Unclear(string.Join("; ", doubtful.Select(a => $"{a.Url}: {a.Detail}").DefaultIfEmpty("etcd names no member")));
+        return new OldKeys.Unclear(
+            string.Join("; ", doubtful.Select(a => $"{a.Url}: {a.Detail}").DefaultIfEmpty("etcd names no member"))
+        );
     }
 
     /// <summary>Only answers of etcd itself are used: a proxy in front of it has pages of its own.</summary>
@@ -110,10 +140,14 @@ internal static class OldKeySpace
             using var document = JsonDocument.Parse(body);
             var root = document.RootElement;
             return root.ValueKind != JsonValueKind.Object ? Answer.Unclear
-                : code == 404 && root.TryGetProperty("errorCode", out var error) && error.TryGetInt32(out var number) && number == KeyNotFound
+                : code == 404
+                && root.TryGetProperty("errorCode", out var error)
+                && error.TryGetInt32(out var number)
+                && number == KeyNotFound
                     ? Answer.NoKeys
                 : code == 200 && root.TryGetProperty("node", out var node) && node.ValueKind == JsonValueKind.Object
-                    ? HoldsValue(node) ? Answer.HasKeys : Answer.NoKeys
+                    ? HoldsValue(node) ? Answer.HasKeys
+                        : Answer.NoKeys
                 : Answer.Unclear;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -122,11 +156,16 @@ internal static class OldKeySpace
         }
     }
 
-    private static async Task<(string Url, Answer Answer, string Detail)> AskOneAsync(HttpClient http, Uri url, CancellationToken either)
+    private static async Task<(string Url, Answer Answer, string Detail)> AskOneAsync(
+        HttpClient http,
+        Uri url,
+        CancellationToken either
+    )
     {
         try
         {
-            using var response = await http.GetAsync(new Uri(url + "?quorum=true&recursive=true"), either).ConfigureAwait(false);
+            using var response = await http.GetAsync(new Uri(url + "?quorum=true&recursive=true"), either)
+                .ConfigureAwait(false);
             var body = await response.Content.ReadAsStringAsync(either).ConfigureAwait(false);
             return (url.ToString(), Judge((int)response.StatusCode, body), $"answered {(int)response.StatusCode}");
         }
@@ -147,6 +186,8 @@ internal static class OldKeySpace
     /// <summary>A directory without keys can still exist.</summary>
     private static bool HoldsValue(JsonElement node) =>
         node.TryGetProperty("dir", out var directory) && directory.ValueKind == JsonValueKind.True
-            ? node.TryGetProperty("nodes", out var nodes) && nodes.ValueKind == JsonValueKind.Array && nodes.EnumerateArray().Any(HoldsValue)
+            ? node.TryGetProperty("nodes", out var nodes)
+                && nodes.ValueKind == JsonValueKind.Array
+                && nodes.EnumerateArray().Any(HoldsValue)
             : node.TryGetProperty("value", out _);
 }

@@ -73,7 +73,8 @@ internal sealed class TermGuard
             if (!isReplaced && header.RaftTerm < _known.Term)
             {
                 return GrpcStatus.StaleMember(
-                    $"member {header.MemberId:x} is behind: raft term {header.RaftTerm}, seen before: {_known.Term}");
+                    $"member {header.MemberId:x} is behind: raft term {header.RaftTerm}, seen before: {_known.Term}"
+                );
             }
 
             _cluster = header.ClusterId;

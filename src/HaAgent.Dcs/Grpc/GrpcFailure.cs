@@ -7,7 +7,8 @@ namespace HaAgent.Dcs.Grpc;
 internal static class GrpcFailure
 {
     /// <summary>Failures that another host or the network can cause at any time. All others are mistakes in this program and must be seen.</summary>
-    public static bool IsExpected(Exception e) => e is RpcException or HttpRequestException or IOException or ObjectDisposedException;
+    public static bool IsExpected(Exception e) =>
+        e is RpcException or HttpRequestException or IOException or ObjectDisposedException;
 
     /// <param name="timedOutAfter">Null as long as our own deadline has not passed.</param>
     public static GrpcStatus Status(Exception e, TimeSpan? timedOutAfter)
@@ -19,17 +20,20 @@ internal static class GrpcFailure
         }
 
         return timedOutAfter is { } time
-            ? GrpcStatus.TimedOut(string.Create(CultureInfo.InvariantCulture, $"no answer within {time.TotalSeconds:0.0##} s"))
+            ? GrpcStatus.TimedOut(
+                string.Create(CultureInfo.InvariantCulture, $"no answer within {time.TotalSeconds:0.0##} s")
+            )
             : GrpcStatus.Broken(Cause(e));
     }
 
     // The innermost message says what is wrong (refused, a certificate). But not when we closed the connection ourselves.
-    private static string Cause(Exception e) => e switch
-    {
-        RpcException { Status: { DebugException: null } said } => said.Detail,
-        RpcException { Status.DebugException: { } cause } => Cause(cause),
-        OperationCanceledException or ObjectDisposedException => "the connection was closed",
-        { InnerException: { } inner and not ObjectDisposedException } => Cause(inner),
-        _ => e.Message,
-    };
+    private static string Cause(Exception e) =>
+        e switch
+        {
+            RpcException { Status: { DebugException: null } said } => said.Detail,
+            RpcException { Status.DebugException: { } cause } => Cause(cause),
+            OperationCanceledException or ObjectDisposedException => "the connection was closed",
+            { InnerException: { } inner and not ObjectDisposedException } => Cause(inner),
+            _ => e.Message,
+        };
 }

@@ -9,7 +9,10 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
     /// <remarks>The library sends that header only together with a deadline of its own, and counts that one by the wall clock.</remarks>
     public const string TimeoutKey = "haagent-timeout";
 
-    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    protected override async Task<HttpResponseMessage> SendAsync(
+        HttpRequestMessage request,
+        CancellationToken cancellationToken
+    )
     {
         if (request.Headers.TryGetValues(TimeoutKey, out var timeout))
         {
@@ -20,14 +23,21 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
 
         var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
         var type = response.Content.Headers.ContentType?.MediaType ?? "missing";
-        if (response.Headers.Contains("grpc-status")
-            || (response.StatusCode == HttpStatusCode.OK && type.StartsWith("application/grpc", StringComparison.Ordinal)))
+        if (
+            response.Headers.Contains("grpc-status")
+            || (
+                response.StatusCode == HttpStatusCode.OK
+                && type.StartsWith("application/grpc", StringComparison.Ordinal)
+            )
+        )
         {
             return response;
         }
 
         // The library would turn it into a status that looks like one of etcd.
         response.Dispose();
-        throw new HttpRequestException($"not a gRPC server: HTTP status {(int)response.StatusCode}, content type {type}");
+        throw new HttpRequestException(
+            $"not a gRPC server: HTTP status {(int)response.StatusCode}, content type {type}"
+        );
     }
 }

@@ -19,18 +19,25 @@ internal sealed class GrpcNetChannel : IGrpcChannel
     public GrpcNetChannel(Uri server, HttpMessageHandler handler, TimeProvider clock)
     {
         _clock = clock;
-        _channel = GrpcChannel.ForAddress(server, new()
-        {
-            // With a client instead of a handler, the library does not use its own load balancing and does not wait before it connects again.
-            HttpClient = new(new GrpcHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan },
-            DisposeHttpClient = true,
-            MaxReceiveMessageSize = LargestMessage,
-        });
+        _channel = GrpcChannel.ForAddress(
+            server,
+            new()
+            {
+                // With a client instead of a handler, the library does not use its own load balancing and does not wait before it connects again.
+                HttpClient = new(new GrpcHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan },
+                DisposeHttpClient = true,
+                MaxReceiveMessageSize = LargestMessage,
+            }
+        );
         _invoker = _channel.CreateCallInvoker();
     }
 
     public async Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
-        GrpcMethod<TRequest, TResponse> method, TRequest request, GrpcCall call, CancellationToken stop)
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        GrpcCall call,
+        CancellationToken stop
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -39,16 +46,26 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         try
         {
             var headers = Headers(call);
-            headers.Add(GrpcHandler.TimeoutKey, string.Create(
-                CultureInfo.InvariantCulture, $"{(long)Math.Ceiling(Positive(call.Timeout).TotalMilliseconds)}m"));
+            headers.Add(
+                GrpcHandler.TimeoutKey,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{(long)Math.Ceiling(Positive(call.Timeout).TotalMilliseconds)}m"
+                )
+            );
             return GrpcReply<TResponse>.Of(
-                await method.Call(_invoker, request, new(headers, cancellationToken: either.Token)).ConfigureAwait(false));
+                await method
+                    .Call(_invoker, request, new(headers, cancellationToken: either.Token))
+                    .ConfigureAwait(false)
+            );
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
             await Task.Yield(); // leave the stack of the code that cancelled: the next lines dispose tokens
             stop.ThrowIfCancellationRequested();
-            return GrpcReply<TResponse>.Failed(GrpcFailure.Status(e, deadline.IsCancellationRequested ? call.Timeout : null));
+            return GrpcReply<TResponse>.Failed(
+                GrpcFailure.Status(e, deadline.IsCancellationRequested ? call.Timeout : null)
+            );
         }
     }
 
@@ -60,7 +77,9 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         try
         {
             // Neither token belongs to the watch, which continues after this call.
-            watch = new(new Watch.WatchClient(_invoker).Watch(Headers(call), cancellationToken: CancellationToken.None));
+            watch = new(
+                new Watch.WatchClient(_invoker).Watch(Headers(call), cancellationToken: CancellationToken.None)
+            );
             await watch.BeginAsync(request, either.Token).ConfigureAwait(false);
             return GrpcReply<IWatchStream>.Of(watch);
         }
@@ -69,7 +88,9 @@ internal sealed class GrpcNetChannel : IGrpcChannel
             await Task.Yield();
             watch?.Dispose();
             stop.ThrowIfCancellationRequested();
-            return GrpcReply<IWatchStream>.Failed(GrpcFailure.Status(e, deadline.IsCancellationRequested ? call.Timeout : null));
+            return GrpcReply<IWatchStream>.Failed(
+                GrpcFailure.Status(e, deadline.IsCancellationRequested ? call.Timeout : null)
+            );
         }
     }
 

@@ -40,11 +40,12 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
     /// <summary>The same, with the name of who it is about.</summary>
     public GrpcStatus From(object server) => this with { Message = $"{server}: {Message}" };
 
-    public override string ToString() => Origin switch
-    {
-        GrpcOrigin.Server => Message.Length == 0 ? $"status {Code}" : $"status {Code} ({Message})",
-        _ => Message,
-    };
+    public override string ToString() =>
+        Origin switch
+        {
+            GrpcOrigin.Server => Message.Length == 0 ? $"status {Code}" : $"status {Code} ({Message})",
+            _ => Message,
+        };
 }
 
 /// <summary>A call's message, or the status that came instead of it.</summary>

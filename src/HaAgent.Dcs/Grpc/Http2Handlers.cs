@@ -53,8 +53,11 @@ internal static class Http2Handlers
                 await socket.ConnectAsync(new IPEndPoint(addresses[i], server.Port), slice.Token).ConfigureAwait(false);
                 return new NetworkStream(socket, ownsSocket: true);
             }
-            catch (Exception e) when (e is SocketException or OperationCanceledException && i < addresses.Length - 1
-                && !cancel.IsCancellationRequested)
+            catch (Exception e)
+                when (e is SocketException or OperationCanceledException
+                    && i < addresses.Length - 1
+                    && !cancel.IsCancellationRequested
+                )
             {
                 socket.Dispose();
             }
@@ -80,13 +83,22 @@ internal static class Http2Handlers
     /// <summary>TLS that trusts the given authorities and nobody else, and shows the client certificate if there is one.</summary>
     /// <param name="authorities">Null: those of the system.</param>
     public static SslClientAuthenticationOptions Tls(
-        X509Certificate2Collection? authorities, X509Certificate2? client, X509Certificate2Collection? clientIntermediates)
+        X509Certificate2Collection? authorities,
+        X509Certificate2? client,
+        X509Certificate2Collection? clientIntermediates
+    )
     {
-        var options = new SslClientAuthenticationOptions { CertificateRevocationCheckMode = X509RevocationMode.NoCheck };
+        var options = new SslClientAuthenticationOptions
+        {
+            CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
+        };
         if (client is not null)
         {
-            options.ClientCertificateContext =
-                SslStreamCertificateContext.Create(client, clientIntermediates, offline: true);
+            options.ClientCertificateContext = SslStreamCertificateContext.Create(
+                client,
+                clientIntermediates,
+                offline: true
+            );
         }
 
         if (authorities is not null)

@@ -7,7 +7,9 @@ namespace HaAgent.Dcs.Grpc;
 /// <param name="Call">How the generated client calls it.</param>
 /// <param name="Header">Every answer says which member of which cluster gave it, and in which raft term.</param>
 internal sealed record GrpcMethod<TRequest, TResponse>(
-    Func<CallInvoker, TRequest, CallOptions, AsyncUnaryCall<TResponse>> Call, Func<TResponse, ResponseHeader?> Header)
+    Func<CallInvoker, TRequest, CallOptions, AsyncUnaryCall<TResponse>> Call,
+    Func<TResponse, ResponseHeader?> Header
+)
     where TRequest : class
     where TResponse : class;
 
@@ -25,7 +27,11 @@ internal interface IGrpcChannel : IDisposable
 {
     /// <summary>Sends one message and gets one back.</summary>
     Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
-        GrpcMethod<TRequest, TResponse> method, TRequest request, GrpcCall call, CancellationToken stop)
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        GrpcCall call,
+        CancellationToken stop
+    )
         where TRequest : class
         where TResponse : class;
 

@@ -10,14 +10,18 @@ public static class ClusterStateParser
 {
     /// <param name="keys">Names without the cluster's prefix, e.g. <c>members/n0</c>.</param>
     public static ClusterState Parse(
-        IEnumerable<(string Key, string Value, long ModRevision, long CreateRevision, long Lease)> keys) =>
-        Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
+        IEnumerable<(string Key, string Value, long ModRevision, long CreateRevision, long Lease)> keys
+    ) => Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
 
     /// <param name="earlier">
     /// The previous result, or null. It supplies the last good values, and the members whose keys have not changed.
     /// </param>
     internal static ClusterState Parse(
-        IEnumerable<StoredKey> keys, ClusterState? earlier = null, ulong clusterId = 0, long epoch = 0)
+        IEnumerable<StoredKey> keys,
+        ClusterState? earlier = null,
+        ulong clusterId = 0,
+        long epoch = 0
+    )
     {
         var byName = keys.ToDictionary(key => key.Name, StringComparer.Ordinal);
         StoredKey? Find(string name) => byName.GetValueOrDefault(name);
@@ -78,7 +82,10 @@ public static class ClusterStateParser
     }
 
     private static ImmutableArray<Member> ReadMembers(
-        IEnumerable<StoredKey> keys, ClusterState last, RecordProblems problems)
+        IEnumerable<StoredKey> keys,
+        ClusterState last,
+        RecordProblems problems
+    )
     {
         var members = ImmutableArray.CreateBuilder<Member>();
         foreach (var key in keys)

@@ -42,19 +42,20 @@ public sealed class DcsKeys
 
     internal static string Member(NodeName name) => Members + name.Value;
 
-    internal static string NameOf(DcsRecord record) => record switch
-    {
-        DcsRecord.Initialize => Initialize,
-        DcsRecord.Config => Config,
-        DcsRecord.Failover => Failover,
-        DcsRecord.Sync => Sync,
-        DcsRecord.History => History,
-        DcsRecord.Status => Status,
-        DcsRecord.RecreatedSlots => RecreatedSlots,
-        DcsRecord.Failsafe => Failsafe,
-        DcsRecord.Timelines => Timelines,
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    internal static string NameOf(DcsRecord record) =>
+        record switch
+        {
+            DcsRecord.Initialize => Initialize,
+            DcsRecord.Config => Config,
+            DcsRecord.Failover => Failover,
+            DcsRecord.Sync => Sync,
+            DcsRecord.History => History,
+            DcsRecord.Status => Status,
+            DcsRecord.RecreatedSlots => RecreatedSlots,
+            DcsRecord.Failsafe => Failsafe,
+            DcsRecord.Timelines => Timelines,
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 
     /// <summary>The inverse of <see cref="NameOf"/>; null for any other key.</summary>
     internal static DcsRecord? RecordOf(string name) =>
@@ -64,8 +65,11 @@ public sealed class DcsKeys
     internal static bool TryMember(string name, out NodeName member)
     {
         member = NodeName.Nobody;
-        if (!name.StartsWith(Members, StringComparison.Ordinal) || name.Length == Members.Length
-            || name.IndexOf('/', Members.Length) >= 0)
+        if (
+            !name.StartsWith(Members, StringComparison.Ordinal)
+            || name.Length == Members.Length
+            || name.IndexOf('/', Members.Length) >= 0
+        )
         {
             return false;
         }
@@ -79,12 +83,13 @@ public sealed class DcsKeys
         name is Initialize or Config or Status or Sync or History or Timelines;
 
     /// <summary>What a change of a key means to those who wait.</summary>
-    internal static DcsChange ChangeOf(string name) => name switch
-    {
-        Leader => DcsChange.Leader,
-        Failover => DcsChange.Failover,
-        Config => DcsChange.Config,
-        Status or LegacyOptime => DcsChange.Status,
-        _ => TryMember(name, out _) ? DcsChange.Members : DcsChange.Other,
-    };
+    internal static DcsChange ChangeOf(string name) =>
+        name switch
+        {
+            Leader => DcsChange.Leader,
+            Failover => DcsChange.Failover,
+            Config => DcsChange.Config,
+            Status or LegacyOptime => DcsChange.Status,
+            _ => TryMember(name, out _) ? DcsChange.Members : DcsChange.Other,
+        };
 }

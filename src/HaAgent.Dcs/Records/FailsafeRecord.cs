@@ -28,6 +28,7 @@ internal static class FailsafeRecord
         record.EnumerateObject().All(IsEntry) ? null : "an entry is not a member name with a URL";
 
     private static bool IsEntry(JsonProperty entry) =>
-        PrintableText.IsName(entry.Name) && entry.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null
+        PrintableText.IsName(entry.Name)
+        && entry.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null
         && MemberUrl.IsSafeApiUrl(entry.Value.GetString() ?? "");
 }

@@ -13,20 +13,20 @@ internal sealed record FieldRule(string Name, string Expected, Func<JsonElement,
         Text(name, $"printable text of at most {PrintableText.MaxNameLength} characters", PrintableText.IsName);
 
     /// <summary>A scalar whose text passes a test.</summary>
-    public static FieldRule Text(string name, string expected, Func<string, bool> accepts) => new(
-        name,
-        expected,
-        field => field.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
-            && (TolerantJson.Text(field) is not { } text || accepts(text)));
+    public static FieldRule Text(string name, string expected, Func<string, bool> accepts) =>
+        new(name, expected, field =>
+            field.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
+            && (TolerantJson.Text(field) is not { } text || accepts(text))
+        );
 
     public static FieldRule Lsn(string name) => Integer(name, long.MaxValue);
 
     public static FieldRule TimelineId(string name) => Integer(name, Timeline.Limit);
 
-    public static FieldRule Integer(string name, long maximum) => new(
-        name,
-        FormattableString.Invariant($"a number from 0 to {maximum}"),
-        field => TolerantJson.Integer(field) is { } value && value >= 0 && value <= maximum);
+    public static FieldRule Integer(string name, long maximum) =>
+        new(name, FormattableString.Invariant($"a number from 0 to {maximum}"), field =>
+            TolerantJson.Integer(field) is { } value && value >= 0 && value <= maximum
+        );
 
     /// <summary>The first rule that the record breaks, as a phrase; null if it breaks none.</summary>
     public static string? Check(JsonElement record, params ReadOnlySpan<FieldRule> rules)

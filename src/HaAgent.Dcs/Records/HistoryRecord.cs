@@ -13,22 +13,26 @@ internal static class HistoryRecord
     /// empty history would mean timeline 1.
     /// </returns>
     public static ImmutableArray<HistoryLine>? Read(
-        StoredKey key, ImmutableArray<HistoryLine>? lastGood, RecordProblems problems) =>
-        problems.ReadArray(key, Check) is { } lines ? [.. lines.EnumerateArray().Select(Line)] : lastGood;
+        StoredKey key,
+        ImmutableArray<HistoryLine>? lastGood,
+        RecordProblems problems
+    ) => problems.ReadArray(key, Check) is { } lines ? [.. lines.EnumerateArray().Select(Line)] : lastGood;
 
-    private static string? Check(JsonElement lines) => lines.EnumerateArray().All(IsLine)
-        ? null
-        : "a line does not begin with a timeline, an LSN and a reason";
+    private static string? Check(JsonElement lines) =>
+        lines.EnumerateArray().All(IsLine) ? null : "a line does not begin with a timeline, an LSN and a reason";
 
     private static bool IsLine(JsonElement line) =>
-        line.ValueKind == JsonValueKind.Array && line.GetArrayLength() >= 3
+        line.ValueKind == JsonValueKind.Array
+        && line.GetArrayLength() >= 3
         && TolerantJson.Timeline(line[0]) is { IsKnown: true, Value: < Timeline.Limit }
         && TolerantJson.Lsn(line[1]).IsKnown;
 
-    private static HistoryLine Line(JsonElement line) => new(
-        TolerantJson.Timeline(line[0]),
-        TolerantJson.Lsn(line[1]),
-        TolerantJson.Text(line[2]) ?? "",
-        line.GetArrayLength() > 3 ? TolerantJson.Text(line[3]) : null,
-        line.GetArrayLength() > 4 ? TolerantJson.Text(line[4]) : null);
+    private static HistoryLine Line(JsonElement line) =>
+        new(
+            TolerantJson.Timeline(line[0]),
+            TolerantJson.Lsn(line[1]),
+            TolerantJson.Text(line[2]) ?? "",
+            line.GetArrayLength() > 3 ? TolerantJson.Text(line[3]) : null,
+            line.GetArrayLength() > 4 ? TolerantJson.Text(line[4]) : null
+        );
 }

@@ -44,8 +44,11 @@ internal static class MemberRecord
             LeaseId = key.Lease,
             KeyVersion = new(key.ModRevision),
         };
-        if (MemberUrl.IsSafeConnUrl(key.Value) && ReadLegacy(member, key.Value) is var legacy
-            && MemberUrl.IsSafeApiUrl(legacy.ApiUrl ?? ""))
+        if (
+            MemberUrl.IsSafeConnUrl(key.Value)
+            && ReadLegacy(member, key.Value) is var legacy
+            && MemberUrl.IsSafeApiUrl(legacy.ApiUrl ?? "")
+        )
         {
             return legacy;
         }
@@ -68,31 +71,32 @@ internal static class MemberRecord
     private static bool WasReadFrom(Member member, StoredKey key) =>
         member.KeyVersion == new DcsVersion(key.ModRevision) && member.LeaseId == key.Lease && member.Raw == key.Value;
 
-    private static Member Read(Member member, JsonElement record) => member with
-    {
-        ConnUrl = MemberUrl.WithBrackets(record.Text("conn_url")),
-        ApiUrl = MemberUrl.WithBrackets(record.Text("api_url")),
-        State = record.Text("state") ?? "unknown",
-        Role = record.Text("role") is var role && role == "master" ? "primary" : role ?? "",
-        Version = record.Text("version"),
-        Tags = record.Field("tags") is { } tags ? TagsReader.ReadPublished(tags) : Tags.None,
-        Position = record.Lsn("xlog_location"),
-        ReceiveLsn = record.Lsn("receive_lsn"),
-        ReplayLsn = record.Lsn("replay_lsn"),
-        Timeline = TolerantJson.Timeline(record.Field("timeline")),
-        ReplicationState = record.Text("replication_state"),
-        CheckpointAfterPromote = record.Bool("checkpoint_after_promote"),
-        Pause = record.Bool("pause") ?? false,
-        PendingRestart = record.Bool("pending_restart") ?? false,
-        UsableLogicalSlots = Own(record) is { } about ? UsableLogicalSlots(about) : null,
-        CanKeepShortTimes = Own(record) is { } own && CanKeepShortTimes(own),
-        ReportsDcsRollback = Own(record)?.Bool("dcs_rollback") ?? false,
-        ClusterTimeline = TolerantJson.Timeline(Own(record)?.Field("cluster_timeline")),
-        IsDataUnverified = Own(record)?.Bool("data_unverified") ?? false,
-        ShortTtl = TolerantJson.Integer(Own(record)?.Field("ttl")) is { } seconds and > 0 and < int.MaxValue
-            ? TimeSpan.FromSeconds(seconds)
-            : null,
-    };
+    private static Member Read(Member member, JsonElement record) =>
+        member with
+        {
+            ConnUrl = MemberUrl.WithBrackets(record.Text("conn_url")),
+            ApiUrl = MemberUrl.WithBrackets(record.Text("api_url")),
+            State = record.Text("state") ?? "unknown",
+            Role = record.Text("role") is var role && role == "master" ? "primary" : role ?? "",
+            Version = record.Text("version"),
+            Tags = record.Field("tags") is { } tags ? TagsReader.ReadPublished(tags) : Tags.None,
+            Position = record.Lsn("xlog_location"),
+            ReceiveLsn = record.Lsn("receive_lsn"),
+            ReplayLsn = record.Lsn("replay_lsn"),
+            Timeline = TolerantJson.Timeline(record.Field("timeline")),
+            ReplicationState = record.Text("replication_state"),
+            CheckpointAfterPromote = record.Bool("checkpoint_after_promote"),
+            Pause = record.Bool("pause") ?? false,
+            PendingRestart = record.Bool("pending_restart") ?? false,
+            UsableLogicalSlots = Own(record) is { } about ? UsableLogicalSlots(about) : null,
+            CanKeepShortTimes = Own(record) is { } own && CanKeepShortTimes(own),
+            ReportsDcsRollback = Own(record)?.Bool("dcs_rollback") ?? false,
+            ClusterTimeline = TolerantJson.Timeline(Own(record)?.Field("cluster_timeline")),
+            IsDataUnverified = Own(record)?.Bool("data_unverified") ?? false,
+            ShortTtl = TolerantJson.Integer(Own(record)?.Field("ttl")) is { } seconds and > 0 and < int.MaxValue
+                ? TimeSpan.FromSeconds(seconds)
+                : null,
+        };
 
     /// <summary>Fields that only HaAgent writes.</summary>
     private static JsonElement? Own(JsonElement record) => record.Structure("haagent", JsonValueKind.Object);
@@ -118,7 +122,8 @@ internal static class MemberRecord
         }
 
         const string ApiUrl = "application_name=";
-        var parameter = url[(question + 1)..].Split('&')
+        var parameter = url[(question + 1)..]
+            .Split('&')
             .FirstOrDefault(p => p.StartsWith(ApiUrl, StringComparison.Ordinal));
         return member with
         {

@@ -22,19 +22,24 @@ internal sealed class RecordProblems
     public JsonElement? ReadArray(StoredKey key, Func<JsonElement, string?> check) =>
         Read(key, JsonValueKind.Array, check);
 
-    public void Add(StoredKey key, string problem) => _found.Add(new(
-        PrintableText.Excerpt(key.Name),
-        problem,
-        key.Value.GetHashCode(StringComparison.Ordinal),
-        DcsKeys.RecordOf(key.Name)));
+    public void Add(StoredKey key, string problem) =>
+        _found.Add(
+            new(
+                PrintableText.Excerpt(key.Name),
+                problem,
+                key.Value.GetHashCode(StringComparison.Ordinal),
+                DcsKeys.RecordOf(key.Name)
+            )
+        );
 
     private JsonElement? Read(StoredKey key, JsonValueKind kind, Func<JsonElement, string?>? check)
     {
         if (JsonInput.TryParse(key.Value, out var root, out var problem, allowDuplicates: true))
         {
-            problem = root.ValueKind == kind
-                ? check?.Invoke(root)
-                : $"the value is not a JSON {kind.ToString().ToLowerInvariant()}";
+            problem =
+                root.ValueKind == kind
+                    ? check?.Invoke(root)
+                    : $"the value is not a JSON {kind.ToString().ToLowerInvariant()}";
         }
 
         if (problem is null)

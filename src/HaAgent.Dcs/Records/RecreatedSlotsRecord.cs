@@ -22,16 +22,21 @@ internal static class RecreatedSlotsRecord
             return lastGood with { Version = version };
         }
 
-        var slots = record.EnumerateObject()
+        var slots = record
+            .EnumerateObject()
             .Where(entry => entry.Value.ValueKind == JsonValueKind.Object)
             .Select(entry => new RecreatedSlot(
-                entry.Name, new(entry.Value.Text("member") ?? ""), entry.Value.Text("at") ?? ""));
+                entry.Name,
+                new(entry.Value.Text("member") ?? ""),
+                entry.Value.Text("at") ?? ""
+            ));
         return new([.. slots.DistinctBy(slot => slot.Name)], version);
     }
 
     private static string? Check(JsonElement record) =>
         record.EnumerateObject().All(IsPrintable) ? null : "an entry is not short, printable text";
 
-    private static bool IsPrintable(JsonProperty entry) => PrintableText.IsName(entry.Name)
+    private static bool IsPrintable(JsonProperty entry) =>
+        PrintableText.IsName(entry.Name)
         && (entry.Value.ValueKind != JsonValueKind.Object || FieldRule.Check(entry.Value, Rules) is null);
 }

@@ -14,7 +14,11 @@ internal static class StatusRecord
 
     /// <remarks>The last good positions stay in force for an unreadable record: they are lower bounds.</remarks>
     public static ClusterStatus Read(
-        StoredKey? status, StoredKey? legacyOptime, ClusterStatus lastGood, RecordProblems problems)
+        StoredKey? status,
+        StoredKey? legacyOptime,
+        ClusterStatus lastGood,
+        RecordProblems problems
+    )
     {
         if ((status ?? legacyOptime) is not { } key)
         {
@@ -41,9 +45,10 @@ internal static class StatusRecord
         };
     }
 
-    private static string? Check(JsonElement record) => RetainSlots(record).All(IsSlotName)
-        ? FieldRule.Check(record, Optime)
-        : "retain_slots is not a list of slot names";
+    private static string? Check(JsonElement record) =>
+        RetainSlots(record).All(IsSlotName)
+            ? FieldRule.Check(record, Optime)
+            : "retain_slots is not a list of slot names";
 
     private static bool IsSlotName(string name) => name.Length == 0 || PermanentSlot.IsValidName(name);
 

@@ -10,8 +10,9 @@ internal static class SyncRecord
 {
     private static readonly FieldRule Leader = FieldRule.ShortText("leader");
 
-    private static readonly FieldRule Standbys =
-        FieldRule.Text("sync_standby", "a list of member names", text => Split(text).All(PrintableText.IsName));
+    private static readonly FieldRule Standbys = FieldRule.Text("sync_standby", "a list of member names", text =>
+        Split(text).All(PrintableText.IsName)
+    );
 
     /// <remarks>
     /// An unreadable record is active and names no member. The last good value is no substitute: the leader may have
@@ -27,7 +28,10 @@ internal static class SyncRecord
 
         return record.Text("leader") is { } leader
             ? new(new(leader), record.Integer("quorum", otherwise: 0), [.. Split(record.Text("sync_standby"))], version)
-            : SyncState.Off with { Version = version };
+            : SyncState.Off with
+            {
+                Version = version,
+            };
     }
 
     private static string? Check(JsonElement record)

@@ -23,7 +23,11 @@ internal static class TimelineNumbersRecord
                 TolerantJson.Timeline(record.Field("current")),
                 new(record.Text("leader") ?? ""),
                 new(TolerantJson.Timeline(record.Field("parent")), record.Lsn("from")),
-                version)
-            : lastGood with { Version = version };
+                version
+            )
+            : lastGood with
+            {
+                Version = version,
+            };
     }
 }

@@ -17,13 +17,18 @@ internal static class AtomicFile
     {
         var temporary = path + TemporarySuffix;
         File.Delete(temporary);
-        using (var file = new FileStream(temporary, new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            Share = FileShare.None,
-            UnixCreateMode = OwnerOnly,
-        }))
+        using (
+            var file = new FileStream(
+                temporary,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    Share = FileShare.None,
+                    UnixCreateMode = OwnerOnly,
+                }
+            )
+        )
         {
             File.SetUnixFileMode(file.SafeFileHandle, mode);
             file.Write(System.Text.Encoding.UTF8.GetBytes(content));
@@ -108,14 +113,20 @@ internal static class AtomicFile
         }
 
         const UnixFileMode All =
-            OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+            OwnerOnly
+            | UnixFileMode.GroupRead
+            | UnixFileMode.GroupWrite
+            | UnixFileMode.OtherRead
+            | UnixFileMode.OtherWrite;
         return All & ~Umask();
     }
 
-    private static bool IsBelow(string path, string directory) => Path.GetFullPath(path).StartsWith(directory + "/", StringComparison.Ordinal);
+    private static bool IsBelow(string path, string directory) =>
+        Path.GetFullPath(path).StartsWith(directory + "/", StringComparison.Ordinal);
 
     /// <summary>Such as the <c>sslpassword</c> in <c>primary_conninfo</c>.</summary>
-    private static bool HoldsPassword(string content) => content.Contains("password=", StringComparison.OrdinalIgnoreCase);
+    private static bool HoldsPassword(string content) =>
+        content.Contains("password=", StringComparison.OrdinalIgnoreCase);
 
     private static UnixFileMode Umask()
     {

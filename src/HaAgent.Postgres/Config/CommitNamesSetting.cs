@@ -39,7 +39,11 @@ internal sealed class CommitNamesSetting(PostgresOptions options, Func<bool> isS
                 return false;
             }
 
-            AtomicFile.WriteConfiguration(path, PostgresConfFile.With(content, Parameter, names), options.DataDirectory);
+            AtomicFile.WriteConfiguration(
+                path,
+                PostgresConfFile.With(content, Parameter, names),
+                options.DataDirectory
+            );
             return true;
         }
     }
@@ -71,18 +75,29 @@ internal sealed class CommitNamesSetting(PostgresOptions options, Func<bool> isS
     /// <summary>Before a server becomes writable: what somebody set by ALTER SYSTEM must not decide which standbys have its first commits.</summary>
     public void ResetAlterSystem(string names, Action<string> warn)
     {
-        if (ByAlterSystem() is { } other && other != names
-            && PostgresConfFile.Without(File.ReadAllText(AutoConf), name => name.Equals(Parameter, StringComparison.OrdinalIgnoreCase)) is { } cleaned)
+        if (
+            ByAlterSystem() is { } other
+            && other != names
+            && PostgresConfFile.Without(File.ReadAllText(AutoConf), name =>
+                name.Equals(Parameter, StringComparison.OrdinalIgnoreCase)
+            )
+                is { } cleaned
+        )
         {
-            warn($"{Parameter} = '{other}' was set by ALTER SYSTEM. It is removed from postgresql.auto.conf, because this server becomes primary, and "
-                + $"synchronous_mode needs '{names}'");
+            warn(
+                $"{Parameter} = '{other}' was set by ALTER SYSTEM. It is removed from postgresql.auto.conf, because this server becomes primary, and "
+                    + $"synchronous_mode needs '{names}'"
+            );
             AtomicFile.WriteConfiguration(AutoConf, cleaned, options.DataDirectory);
         }
     }
 
-    private static string? Present(string path) => Generated(path) is { } content ? ConfReader.Parse(path, content).InForce(Parameter)?.Value : null;
+    private static string? Present(string path) =>
+        Generated(path) is { } content ? ConfReader.Parse(path, content).InForce(Parameter)?.Value : null;
 
     /// <summary>The text of the file; null: it is not there, or not one of the agent's.</summary>
     private static string? Generated(string path) =>
-        File.Exists(path) && File.ReadAllText(path) is var content && PostgresConfFile.IsGenerated(content) ? content : null;
+        File.Exists(path) && File.ReadAllText(path) is var content && PostgresConfFile.IsGenerated(content)
+            ? content
+            : null;
 }

@@ -33,30 +33,40 @@ internal static partial class ConfReader
     }
 
     /// <summary>The setting of this name that is in force; null: the files do not set it.</summary>
-    public static ConfSetting? InForce(this IEnumerable<ConfSetting> settings, string name) => settings.LastOrDefault(setting => setting.Name == name);
+    public static ConfSetting? InForce(this IEnumerable<ConfSetting> settings, string name) =>
+        settings.LastOrDefault(setting => setting.Name == name);
 
     /// <summary>The files or folders that an include names and that are not there, so that PostgreSQL would not start.</summary>
-    public static bool IsBrokenInclude(this ConfSetting setting) => setting.Name switch
-    {
-        "include" => !File.Exists(Target(setting)),
-        "include_dir" => !Directory.Exists(Target(setting)),
-        _ => false,
-    };
+    public static bool IsBrokenInclude(this ConfSetting setting) =>
+        setting.Name switch
+        {
+            "include" => !File.Exists(Target(setting)),
+            "include_dir" => !Directory.Exists(Target(setting)),
+            _ => false,
+        };
 
     /// <summary>An include's path is relative to the file that it stands in.</summary>
-    public static string Target(ConfSetting include) => Path.GetFullPath(include.Value, Path.GetDirectoryName(include.File)!); // the file's path is absolute
+    public static string Target(ConfSetting include) =>
+        Path.GetFullPath(include.Value, Path.GetDirectoryName(include.File)!); // the file's path is absolute
 
     /// <summary>The settings of one file, without those of the files that it includes.</summary>
-    public static IEnumerable<ConfSetting> Parse(string path, string content) => content.Split('\n')
-        .Select((line, index) => (Match: Setting().Match(line), Number: index + 1))
-        .Where(line => line.Match.Success)
-        .Select(line => new ConfSetting(
-            Name(line.Match.Groups["name"].Value), Unquoted(line.Match.Groups["value"].Value), path, line.Number));
+    public static IEnumerable<ConfSetting> Parse(string path, string content) =>
+        content
+            .Split('\n')
+            .Select((line, index) => (Match: Setting().Match(line), Number: index + 1))
+            .Where(line => line.Match.Success)
+            .Select(line => new ConfSetting(
+                Name(line.Match.Groups["name"].Value),
+                Unquoted(line.Match.Groups["value"].Value),
+                path,
+                line.Number
+            ));
 
     /// <summary>
     /// Upper and lower case are the same, except for this one name, because PostgreSQL looks for it before it knows its parameters.
     /// </summary>
-    private static string Name(string written) => written.ToLowerInvariant() is var name && name == "data_directory" ? written : name;
+    private static string Name(string written) =>
+        written.ToLowerInvariant() is var name && name == "data_directory" ? written : name;
 
     private static void Read(string path, List<ConfSetting> found, int depth)
     {
@@ -82,14 +92,18 @@ internal static partial class ConfReader
         }
     }
 
-    private static IEnumerable<string> Included(ConfSetting setting) => setting.Name switch
-    {
-        "include" or "include_if_exists" => [Target(setting)],
-        "include_dir" when Directory.Exists(Target(setting)) => Directory.EnumerateFiles(Target(setting))
-            .Where(file => file.EndsWith(".conf", StringComparison.Ordinal) && !Path.GetFileName(file).StartsWith('.'))
-            .Order(StringComparer.Ordinal),
-        _ => [],
-    };
+    private static IEnumerable<string> Included(ConfSetting setting) =>
+        setting.Name switch
+        {
+            "include" or "include_if_exists" => [Target(setting)],
+            "include_dir" when Directory.Exists(Target(setting)) => Directory
+                .EnumerateFiles(Target(setting))
+                .Where(file =>
+                    file.EndsWith(".conf", StringComparison.Ordinal) && !Path.GetFileName(file).StartsWith('.')
+                )
+                .Order(StringComparer.Ordinal),
+            _ => [],
+        };
 
     private static string Unquoted(string value)
     {
@@ -109,7 +123,17 @@ internal static partial class ConfReader
             }
             else if (value[i] is '\\')
             {
-                text.Append(value[++i] switch { 'n' => '\n', 'r' => '\r', 't' => '\t', 'b' => '\b', 'f' => '\f', var other => other });
+                text.Append(
+                    value[++i] switch
+                    {
+                        'n' => '\n',
+                        'r' => '\r',
+                        't' => '\t',
+                        'b' => '\b',
+                        'f' => '\f',
+                        var other => other,
+                    }
+                );
             }
             else
             {
@@ -121,7 +145,9 @@ internal static partial class ConfReader
         return text.ToString();
     }
 
-    [GeneratedRegex(@"^\s*(?<name>[A-Za-z_\u0080-\uffff][\w$.]*)(?![\w$.])\s*=?\s*(?<value>'(?:[^'\\]|\\.|'')*'|[^\s#'=]+)\s*(?:#.*)?$")]
+    [GeneratedRegex(
+        @"^\s*(?<name>[A-Za-z_\u0080-\uffff][\w$.]*)(?![\w$.])\s*=?\s*(?<value>'(?:[^'\\]|\\.|'')*'|[^\s#'=]+)\s*(?:#.*)?$"
+    )]
     private static partial Regex Setting();
 
     [GeneratedRegex(@"\G[0-7]{1,3}")]

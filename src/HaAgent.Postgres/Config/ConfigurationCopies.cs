@@ -23,7 +23,9 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
     public bool RestoreHba()
     {
         var backup = Backup("pg_hba.conf");
-        return File.Exists(backup) && File.ReadAllText(backup) is var content && PostgresConfFile.IsGenerated(content)
+        return File.Exists(backup)
+            && File.ReadAllText(backup) is var content
+            && PostgresConfFile.IsGenerated(content)
             && WriteIfDifferent(Path.Combine(options.ConfigDirectory, "pg_hba.conf"), content);
     }
 
@@ -46,8 +48,17 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         {
             var target = Path.Combine(options.ConfigDirectory, name);
             var made = Path.Combine(options.DataDirectory, name);
-            var content = Find(name) ?? (File.Exists(made) ? File.ReadAllText(made) : name == "pg_ident.conf" ? "" : null);
-            if (!File.Exists(target) && content is not null && !(hasOwn && name.EndsWith(".base.conf", StringComparison.Ordinal)))
+            var content = Find(name)
+                ?? (
+                    File.Exists(made) ? File.ReadAllText(made)
+                    : name == "pg_ident.conf" ? ""
+                    : null
+                );
+            if (
+                !File.Exists(target)
+                && content is not null
+                && !(hasOwn && name.EndsWith(".base.conf", StringComparison.Ordinal))
+            )
             {
                 WriteIfDifferent(target, content);
                 written.Add(target);
@@ -71,9 +82,11 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         if (foreign.Count > 0)
         {
             var files = foreign.GroupBy(setting => setting.File, setting => $"{setting.Name} = '{setting.Value}'");
-            warn("Settings that hold on the machine of the other member came with the copy and were commented out: "
-                + string.Join("; ", files.Select(file => $"in {file.Key} {string.Join(", ", file)}"))
-                + ". What all members are to have belongs in postgresql.parameters");
+            warn(
+                "Settings that hold on the machine of the other member came with the copy and were commented out: "
+                    + string.Join("; ", files.Select(file => $"in {file.Key} {string.Join(", ", file)}"))
+                    + ". What all members are to have belongs in postgresql.parameters"
+            );
         }
 
         foreach (var missing in CopiedSettings.MissingTlsFiles(conf, auto, configuration.Parameters(isPrimary: false)))
@@ -85,16 +98,21 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
     }
 
     /// <summary>The content of the configuration files by path, to keep copies of them.</summary>
-    public Dictionary<string, string> Remember(PostgresEffectiveConfiguration configuration) => Names(configuration)
-        .Select(name => Path.Combine(options.ConfigDirectory, name))
-        .Where(File.Exists)
-        .ToDictionary(path => path, File.ReadAllText);
+    public Dictionary<string, string> Remember(PostgresEffectiveConfiguration configuration) =>
+        Names(configuration)
+            .Select(name => Path.Combine(options.ConfigDirectory, name))
+            .Where(File.Exists)
+            .ToDictionary(path => path, File.ReadAllText);
 
     /// <summary>The same for other files that configure this member and that a rewind would replace by the leader's.</summary>
     public Dictionary<string, string> RememberForRewind(PostgresEffectiveConfiguration configuration)
     {
         var remembered = Remember(configuration);
-        foreach (var setting in ConfReader.Read(new ServerLayout(options).OperatorsFile(configuration)).Concat(ConfReader.Read(AutoConf)))
+        foreach (
+            var setting in ConfReader
+                .Read(new ServerLayout(options).OperatorsFile(configuration))
+                .Concat(ConfReader.Read(AutoConf))
+        )
         {
             if (IsBesideData(setting.File))
             {
@@ -120,9 +138,20 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         var own = remembered.GetValueOrDefault(AutoConf) ?? "";
         if (File.Exists(AutoConf) && File.ReadAllText(AutoConf) != own)
         {
-            CopiedSettings.CommentOut(ConfReader.Read(AutoConf).Where(CopiedSettings.NamesAPlace), options.DataDirectory);
-            WriteIfDifferent(AutoConf, File.ReadAllText(AutoConf) + string.Concat(ConfReader.Parse(AutoConf, own)
-                .Where(CopiedSettings.NamesAPlace).Select(setting => $"{setting.Name} = {PostgresConfFile.Quoted(setting.Value)}\n")));
+            CopiedSettings.CommentOut(
+                ConfReader.Read(AutoConf).Where(CopiedSettings.NamesAPlace),
+                options.DataDirectory
+            );
+            WriteIfDifferent(
+                AutoConf,
+                File.ReadAllText(AutoConf)
+                    + string.Concat(
+                        ConfReader
+                            .Parse(AutoConf, own)
+                            .Where(CopiedSettings.NamesAPlace)
+                            .Select(setting => $"{setting.Name} = {PostgresConfFile.Quoted(setting.Value)}\n")
+                    )
+            );
         }
     }
 
@@ -135,21 +164,31 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         foreach (var include in copied.Where(setting => setting.Name == "include_dir" && setting.IsBrokenInclude()))
         {
             var folder = ConfReader.Target(include);
-            if (!Path.IsPathRooted(include.Value) && folder.StartsWith(options.ConfigDirectory + "/", StringComparison.Ordinal))
+            if (
+                !Path.IsPathRooted(include.Value)
+                && folder.StartsWith(options.ConfigDirectory + "/", StringComparison.Ordinal)
+            )
             {
                 Directory.CreateDirectory(folder);
-                warn($"{folder} was created and is empty: the files in the other member's folder do not come with the copy. Put those that are to hold here into it");
+                warn(
+                    $"{folder} was created and is empty: the files in the other member's folder do not come with the copy. Put those that are to hold here into it"
+                );
             }
         }
     }
 
     private static IEnumerable<string> Names(PostgresEffectiveConfiguration configuration) =>
-        [configuration.ConfigBaseName + ".conf", configuration.ConfigBaseName + ".base.conf", "pg_hba.conf",
-            "pg_ident.conf"];
+        [
+            configuration.ConfigBaseName + ".conf",
+            configuration.ConfigBaseName + ".base.conf",
+            "pg_hba.conf",
+            "pg_ident.conf",
+        ];
 
     private string Backup(string name) => Path.Combine(options.DataDirectory, name + ".backup");
 
     private bool IsBesideData(string path) => path.StartsWith(options.DataDirectory + "/", StringComparison.Ordinal);
 
-    private bool WriteIfDifferent(string path, string content) => AtomicFile.WriteConfiguration(path, content, options.DataDirectory);
+    private bool WriteIfDifferent(string path, string content) =>
+        AtomicFile.WriteConfiguration(path, content, options.DataDirectory);
 }

@@ -10,18 +10,40 @@ internal static class ConnInfo
     /// <summary>The order in which keys are written; what is not here is not written.</summary>
     private static readonly string[] Order =
     [
-        "dbname", "user", "passfile", "password", "host", "port", "sslmode", "sslcompression", "sslcert", "sslkey",
+        "dbname",
+        "user",
+        "passfile",
+        "password",
+        "host",
+        "port",
+        "sslmode",
+        "sslcompression",
+        "sslcert",
+        "sslkey",
         "sslpassword",
-        "sslrootcert", "sslcrl", "sslcrldir", "application_name", "krbsrvname", "gssencmode", "channel_binding",
+        "sslrootcert",
+        "sslcrl",
+        "sslcrldir",
+        "application_name",
+        "krbsrvname",
+        "gssencmode",
+        "channel_binding",
         "target_session_attrs",
-        "sslnegotiation", "keepalives_idle", "keepalives_interval", "keepalives_count",
+        "sslnegotiation",
+        "keepalives_idle",
+        "keepalives_interval",
+        "keepalives_count",
     ];
 
     /// <summary>
     /// To another server, as <paramref name="user"/>. Never holds a password: that is in the password file.
     /// </summary>
     public static Dictionary<string, string> To(
-        UpstreamAddress target, UserCredentials user, string database, PostgresVersion version)
+        UpstreamAddress target,
+        UserCredentials user,
+        string database,
+        PostgresVersion version
+    )
     {
         var keys = new Dictionary<string, string>(StringComparer.Ordinal)
         {
@@ -50,7 +72,10 @@ internal static class ConnInfo
 
         // libpq refuses a direct start of TLS if it may have to continue without TLS.
         var isDirect = keys["sslnegotiation"] == "direct";
-        if (!version.Has(PostgresCapability.SslNegotiation) || (isDirect && keys["sslmode"] is not ("require" or "verify-ca" or "verify-full")))
+        if (
+            !version.Has(PostgresCapability.SslNegotiation)
+            || (isDirect && keys["sslmode"] is not ("require" or "verify-ca" or "verify-full"))
+        )
         {
             keys.Remove("sslnegotiation");
         }
@@ -60,7 +85,10 @@ internal static class ConnInfo
 
     /// <summary>For a program that is started: splits the settings into a command line, which everybody can read, and an environment.</summary>
     /// <param name="passFile">Holds the password. Other secrets go into a service file beside it.</param>
-    public static (string Text, Dictionary<string, string> Environment) ForTool(Dictionary<string, string> keys, string passFile)
+    public static (string Text, Dictionary<string, string> Environment) ForTool(
+        Dictionary<string, string> keys,
+        string passFile
+    )
     {
         // A lost host sends nothing, and with the kernel's default settings the tool would wait two hours for it.
         (keys["keepalives_idle"], keys["keepalives_interval"], keys["keepalives_count"]) = ("10", "5", "3");
@@ -137,8 +165,7 @@ internal sealed record UpstreamAddress(string Host, int Port, string? Database)
         var authority = slash < 0 ? rest : rest[..slash];
         var database = slash < 0 ? "" : Uri.UnescapeDataString(rest[(slash + 1)..]);
         authority = authority[(authority.LastIndexOf('@') + 1)..];
-        if (ValueParsers.HostAndPort(authority, DefaultPort) is not (
-            { Length: > 0 } host, > 0 and var port))
+        if (ValueParsers.HostAndPort(authority, DefaultPort) is not ({ Length: > 0 } host, > 0 and var port))
         {
             return false;
         }

@@ -20,14 +20,21 @@ internal static class ControlledParameters
         new("max_worker_processes", "8", AtLeast(2)),
         new("track_commit_timestamp", "off", Boolean),
         new("wal_log_hints", "on", Boolean),
-        new("wal_keep_size", "128MB", value =>
-            ValueParsers.Integer(value, "MB") >= 16 ? value : null, OnCommandLine: false),
+        new(
+            "wal_keep_size",
+            "128MB",
+            value => ValueParsers.Integer(value, "MB") >= 16 ? value : null,
+            OnCommandLine: false
+        ),
     ];
 
     /// <summary>Parameters of a standby that must not be lower than on its primary.</summary>
     public static readonly string[] HotStandbySensitive =
     [
-        "max_connections", "max_prepared_transactions", "max_locks_per_transaction", "max_worker_processes",
+        "max_connections",
+        "max_prepared_transactions",
+        "max_locks_per_transaction",
+        "max_worker_processes",
         "max_wal_senders",
     ];
 
@@ -38,12 +45,13 @@ internal static class ControlledParameters
 
     /// <summary>Such a setting decides which server is started. As a parameter it could only select the wrong one.</summary>
     /// <returns>Null: the parameter is the operator's to set.</returns>
-    public static string? SettingInPlaceOf(string parameter) => parameter.ToLowerInvariant() switch
-    {
-        "data_directory" => "postgresql.data_dir",
-        "config_file" => "postgresql.config_dir",
-        _ => null,
-    };
+    public static string? SettingInPlaceOf(string parameter) =>
+        parameter.ToLowerInvariant() switch
+        {
+            "data_directory" => "postgresql.data_dir",
+            "config_file" => "postgresql.config_dir",
+            _ => null,
+        };
 
     public static IEnumerable<KeyValuePair<string, string>> Defaults =>
         All.Select(controlled => new KeyValuePair<string, string>(controlled.Name, controlled.Default));
@@ -78,21 +86,32 @@ internal static class ControlledParameters
     private static Controlled? Find(string name) =>
         Array.Find(All, controlled => controlled.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    private static string? WalLevel(string value) => value.ToLowerInvariant() switch
-    {
-        "hot_standby" or "replica" => "replica",
-        "logical" => "logical",
-        _ => null,
-    };
+    private static string? WalLevel(string value) =>
+        value.ToLowerInvariant() switch
+        {
+            "hot_standby" or "replica" => "replica",
+            "logical" => "logical",
+            _ => null,
+        };
 
     private static string? Boolean(string value) =>
-        ValueParsers.Bool(value) switch { true => "on", false => "off", null => null };
+        ValueParsers.Bool(value) switch
+        {
+            true => "on",
+            false => "off",
+            null => null,
+        };
 
-    private static Func<string, string?> AtLeast(int minimum) => value =>
-        ValueParsers.Integer(value) is { } number && number >= minimum && number <= int.MaxValue
-            ? number.ToString(CultureInfo.InvariantCulture)
-            : null;
+    private static Func<string, string?> AtLeast(int minimum) =>
+        value =>
+            ValueParsers.Integer(value) is { } number && number >= minimum && number <= int.MaxValue
+                ? number.ToString(CultureInfo.InvariantCulture)
+                : null;
 
     private sealed record Controlled(
-        string Name, string Default, Func<string, string?> Accept, bool OnCommandLine = true);
+        string Name,
+        string Default,
+        Func<string, string?> Accept,
+        bool OnCommandLine = true
+    );
 }

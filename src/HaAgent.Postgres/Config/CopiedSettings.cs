@@ -17,7 +17,15 @@ internal static class CopiedSettings
 
     /// <summary>The agent sets the addresses and the places of files itself.</summary>
     private static readonly string[] Always =
-        ["data_directory", "config_file", "hba_file", "ident_file", "external_pid_file", "listen_addresses", "port"];
+    [
+        "data_directory",
+        "config_file",
+        "hba_file",
+        "ident_file",
+        "external_pid_file",
+        "listen_addresses",
+        "port",
+    ];
 
     /// <summary>Names a place on this machine, which may be missing.</summary>
     public static bool NamesAPlace(ConfSetting setting) =>
@@ -28,8 +36,12 @@ internal static class CopiedSettings
     public static bool IsOfOneMachine(ConfSetting setting, string dataDirectory) =>
         Array.IndexOf(Always, setting.Name) >= 0
         || setting.IsBrokenInclude()
-        || (setting.Name == SocketDirectories.Parameter && SocketDirectories.Split(setting.Value)
-            .Any(folder => folder[0] != '@' && !UnixFile.IsWritable(Path.GetFullPath(folder, dataDirectory))));
+        || (
+            setting.Name == SocketDirectories.Parameter
+            && SocketDirectories
+                .Split(setting.Value)
+                .Any(folder => folder[0] != '@' && !UnixFile.IsWritable(Path.GetFullPath(folder, dataDirectory)))
+        );
 
     /// <summary>
     /// Certificates outside of the data directory are not copied, and PostgreSQL does not start without them. But a server without TLS would be
@@ -40,9 +52,16 @@ internal static class CopiedSettings
     /// <param name="parameters">What the agent sets, above <paramref name="conf"/>.</param>
     /// <returns>A sentence for each that is missing.</returns>
     public static IEnumerable<string> MissingTlsFiles(
-        IReadOnlyCollection<ConfSetting> conf, IReadOnlyCollection<ConfSetting> auto, IReadOnlyDictionary<string, string> parameters)
+        IReadOnlyCollection<ConfSetting> conf,
+        IReadOnlyCollection<ConfSetting> auto,
+        IReadOnlyDictionary<string, string> parameters
+    )
     {
-        if (ValueParsers.Bool(auto.InForce("ssl")?.Value ?? parameters.GetValueOrDefault("ssl") ?? conf.InForce("ssl")?.Value) != true)
+        if (
+            ValueParsers.Bool(
+                auto.InForce("ssl")?.Value ?? parameters.GetValueOrDefault("ssl") ?? conf.InForce("ssl")?.Value
+            ) != true
+        )
         {
             return [];
         }
@@ -51,8 +70,10 @@ internal static class CopiedSettings
             .Select(name => auto.InForce(name) ?? (parameters.ContainsKey(name) ? null : conf.InForce(name)))
             .OfType<ConfSetting>()
             .Where(setting => setting.Value.StartsWith('/') && !File.Exists(setting.Value))
-            .Select(setting => $"{setting.Place} came from the other member and sets {setting.Name} = '{setting.Value}', which this user cannot find here. PostgreSQL "
-                + $"does not start without it: put the file there, or set postgresql.parameters.{setting.Name} in this member's own file");
+            .Select(setting =>
+                $"{setting.Place} came from the other member and sets {setting.Name} = '{setting.Value}', which this user cannot find here. PostgreSQL "
+                + $"does not start without it: put the file there, or set postgresql.parameters.{setting.Name} in this member's own file"
+            );
     }
 
     /// <summary>Comments the lines out, each in its file.</summary>

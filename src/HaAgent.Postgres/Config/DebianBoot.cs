@@ -20,7 +20,8 @@ internal static class DebianBoot
         """;
 
     /// <summary>pg_lsclusters, run by whatever user, ends with an error when it cannot read the file.</summary>
-    private const UnixFileMode ForAll = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode ForAll =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     /// <summary>For a new folder of the agent. An existing folder was made by somebody who may have decided differently.</summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
@@ -45,7 +46,11 @@ internal static class DebianBoot
 
         // Other systems may have folders like these too. There a missing file means nothing.
         var exists = File.Exists(file);
-        if (exists ? ModeIn(file) != "auto" : !options.ConfigDirectory.StartsWith(clusters + "/", StringComparison.Ordinal))
+        if (
+            exists
+                ? ModeIn(file) != "auto"
+                : !options.ConfigDirectory.StartsWith(clusters + "/", StringComparison.Ordinal)
+        )
         {
             return null;
         }
@@ -56,15 +61,25 @@ internal static class DebianBoot
 
     private static bool HasDebiansShape(PostgresOptions options) =>
         options.ConfigDirectory != options.DataDirectory
-        && int.TryParse(Path.GetFileName(Path.GetDirectoryName(options.ConfigDirectory)), NumberStyles.None, CultureInfo.InvariantCulture, out var major)
+        && int.TryParse(
+            Path.GetFileName(Path.GetDirectoryName(options.ConfigDirectory)),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out var major
+        )
         && major is >= PostgresVersion.OldestMajor and <= PostgresVersion.NewestMajor;
 
     /// <summary>The first line that holds more than a comment, as Debian's tools read it.</summary>
     private static string ModeIn(string file) =>
-        UnixFile.IsReadable(file) ? File.ReadLines(file).Select(line => line.Split('#')[0].Trim()).FirstOrDefault(line => line.Length > 0, "auto") : "";
+        UnixFile.IsReadable(file)
+            ? File.ReadLines(file)
+                .Select(line => line.Split('#')[0].Trim())
+                .FirstOrDefault(line => line.Length > 0, "auto")
+            : "";
 
     private static string FileOf(PostgresOptions options) => Path.Combine(options.ConfigDirectory, "start.conf");
 
     /// <summary>Debian recognises a cluster by this file, even if the agent's file has another name.</summary>
-    private static string ConfigurationOf(PostgresOptions options) => Path.Combine(options.ConfigDirectory, "postgresql.conf");
+    private static string ConfigurationOf(PostgresOptions options) =>
+        Path.Combine(options.ConfigDirectory, "postgresql.conf");
 }

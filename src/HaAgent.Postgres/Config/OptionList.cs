@@ -11,7 +11,10 @@ internal static class OptionList
 {
     /// <param name="refuse">Told the name (or the shape) of each option that is not taken, and why.</param>
     public static List<string> Read(
-        JsonNode? node, Func<string, string?, string?> objection, Action<string, string> refuse)
+        JsonNode? node,
+        Func<string, string?, string?> objection,
+        Action<string, string> refuse
+    )
     {
         var arguments = new List<string>();
         foreach (var (name, value, shape) in Pairs(node))

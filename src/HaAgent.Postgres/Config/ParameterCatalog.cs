@@ -8,8 +8,14 @@ namespace HaAgent.Postgres.Config;
 /// <param name="Type"><c>bool integer real string enum</c>.</param>
 /// <param name="Unit">Base unit such as <c>8kB</c>; null: none.</param>
 internal sealed record ParameterRow(
-    string Name, string Type, string? Unit, string? Minimum, string? Maximum, ImmutableArray<string> Values,
-        string Context);
+    string Name,
+    string Type,
+    string? Unit,
+    string? Minimum,
+    string? Maximum,
+    ImmutableArray<string> Values,
+    string Context
+);
 
 /// <summary>
 /// What the local server knows about its parameters, so that its files never contain a value that it would refuse.
@@ -22,12 +28,15 @@ internal sealed class ParameterCatalog : IParameterCatalog
 {
     /// <summary>Valid, but not listed by <c>--describe-config</c>.</summary>
     private static readonly HashSet<string> Unlisted = new(
-        ("allow_in_place_tablespaces allow_system_table_mods application_name backtrace_functions config_file debug_discard_caches "
-        + "force_parallel_mode ignore_checksum_failure ignore_invalid_pages ignore_system_indexes jit_debugging_support jit_dump_bitcode "
-        + "jit_expressions jit_profiling_support jit_tuple_deforming post_auth_delay pre_auth_delay remove_temp_files_after_crash trace_notify "
-        + "trace_recovery_messages trace_sort transaction_deferrable transaction_isolation transaction_read_only wal_consistency_checking "
-        + "zero_damaged_pages hba_file ident_file data_directory external_pid_file debug_parallel_query").Split(' '),
-        StringComparer.OrdinalIgnoreCase);
+        (
+            "allow_in_place_tablespaces allow_system_table_mods application_name backtrace_functions config_file debug_discard_caches "
+            + "force_parallel_mode ignore_checksum_failure ignore_invalid_pages ignore_system_indexes jit_debugging_support jit_dump_bitcode "
+            + "jit_expressions jit_profiling_support jit_tuple_deforming post_auth_delay pre_auth_delay remove_temp_files_after_crash trace_notify "
+            + "trace_recovery_messages trace_sort transaction_deferrable transaction_isolation transaction_read_only wal_consistency_checking "
+            + "zero_damaged_pages hba_file ident_file data_directory external_pid_file debug_parallel_query"
+        ).Split(' '),
+        StringComparer.OrdinalIgnoreCase
+    );
 
     private readonly ImmutableDictionary<string, ParameterRow> _rows;
 
@@ -38,8 +47,10 @@ internal sealed class ParameterCatalog : IParameterCatalog
     }
 
     /// <summary>Knows nothing: everything passes.</summary>
-    public static readonly ParameterCatalog Nothing =
-        new(ImmutableDictionary<string, ParameterRow>.Empty, isComplete: false);
+    public static readonly ParameterCatalog Nothing = new(
+        ImmutableDictionary<string, ParameterRow>.Empty,
+        isComplete: false
+    );
 
     /// <summary>Made from <c>pg_settings</c>.</summary>
     public bool IsComplete { get; }
@@ -82,12 +93,19 @@ internal sealed class ParameterCatalog : IParameterCatalog
     /// </summary>
     public static ParameterCatalog FromDescription(string output)
     {
-        var rows = from line in output.Split('\n')
-                   let fields = line.Split('\t')
-                   where fields.Length >= 7
-                   select new ParameterRow(
-                       fields[0], fields[3] == "BOOLEAN" ? "bool" : fields[3].ToLowerInvariant(), null,
-                           NullIfEmpty(fields[5]), NullIfEmpty(fields[6]), [], fields[1]);
+        var rows =
+            from line in output.Split('\n')
+            let fields = line.Split('\t')
+            where fields.Length >= 7
+            select new ParameterRow(
+                fields[0],
+                fields[3] == "BOOLEAN" ? "bool" : fields[3].ToLowerInvariant(),
+                null,
+                NullIfEmpty(fields[5]),
+                NullIfEmpty(fields[6]),
+                [],
+                fields[1]
+            );
         var index = Index(rows);
         return index.IsEmpty ? Nothing : new(index, isComplete: false);
     }
@@ -95,14 +113,18 @@ internal sealed class ParameterCatalog : IParameterCatalog
     /// <summary>The parameters that this server takes, changed where it would refuse them.</summary>
     /// <param name="warn">Told each change, in Patroni's words.</param>
     public SortedDictionary<string, string> Transform(
-        IReadOnlyDictionary<string, string> parameters, Action<string> warn)
+        IReadOnlyDictionary<string, string> parameters,
+        Action<string> warn
+    )
     {
         var result = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (name, value) in parameters)
         {
             if (!PostgresConfFile.IsName(name) || value.Contains('\0', StringComparison.Ordinal))
             {
-                warn($"Removing unexpected parameter={name} from the config: its name or value cannot stand in postgresql.conf");
+                warn(
+                    $"Removing unexpected parameter={name} from the config: its name or value cannot stand in postgresql.conf"
+                );
             }
             else if (RecoveryParameters.Contains(name))
             {
@@ -123,9 +145,18 @@ internal sealed class ParameterCatalog : IParameterCatalog
         var rows = new JsonArray();
         foreach (var row in _rows.Values.OrderBy(row => row.Name, StringComparer.Ordinal))
         {
-            rows.Add((JsonNode)new JsonArray(
-                row.Name, row.Type, row.Unit, row.Minimum, row.Maximum, new JsonArray([.. row.Values.Select(value => (JsonNode)value)]),
-                row.Context));
+            rows.Add(
+                (JsonNode)
+                    new JsonArray(
+                        row.Name,
+                        row.Type,
+                        row.Unit,
+                        row.Minimum,
+                        row.Maximum,
+                        new JsonArray([.. row.Values.Select(value => (JsonNode)value)]),
+                        row.Context
+                    )
+            );
         }
 
         return new JsonObject { ["key"] = key, ["rows"] = rows }.ToJsonString();
@@ -135,20 +166,28 @@ internal sealed class ParameterCatalog : IParameterCatalog
     /// <param name="key">Null accepts any version.</param>
     public static ParameterCatalog? FromJson(string json, string? key)
     {
-        if (DynamicDocument.Parse(json) is not { } file || file["rows"] is not JsonArray rows
-            || (key is not null && ValueParsers.Text(file["key"]) != key))
+        if (
+            DynamicDocument.Parse(json) is not { } file
+            || file["rows"] is not JsonArray rows
+            || (key is not null && ValueParsers.Text(file["key"]) != key)
+        )
         {
             return null;
         }
 
-        return FromServer(rows.OfType<JsonArray>().Where(row => row.Count == 7).Select(row => new ParameterRow(
-            ValueParsers.Text(row[0]) ?? "",
-            ValueParsers.Text(row[1]) ?? "",
-            ValueParsers.Text(row[2]),
-            ValueParsers.Text(row[3]),
-            ValueParsers.Text(row[4]),
-            [.. (row[5] as JsonArray ?? []).Select(value => ValueParsers.Text(value) ?? "")],
-            ValueParsers.Text(row[6]) ?? "")));
+        return FromServer(
+            rows.OfType<JsonArray>()
+                .Where(row => row.Count == 7)
+                .Select(row => new ParameterRow(
+                    ValueParsers.Text(row[0]) ?? "",
+                    ValueParsers.Text(row[1]) ?? "",
+                    ValueParsers.Text(row[2]),
+                    ValueParsers.Text(row[3]),
+                    ValueParsers.Text(row[4]),
+                    [.. (row[5] as JsonArray ?? []).Select(value => ValueParsers.Text(value) ?? "")],
+                    ValueParsers.Text(row[6]) ?? ""
+                ))
+        );
     }
 
     private string? Accept(string name, string value, Action<string> warn)
@@ -171,13 +210,15 @@ internal sealed class ParameterCatalog : IParameterCatalog
             return null;
         }
 
-        return row.Context == "internal" ? Removed("internal", row, value, warn) : row.Type switch
-        {
-            "bool" => ValueParsers.Bool(value) is null ? Removed("bool", row, value, warn) : value,
-            "enum" when IsComplete => IsAmong(row, value) ? value : Removed("enum", row, value, warn),
-            "integer" or "real" when IsComplete => Clamped(row, value, warn),
-            _ => value,
-        };
+        return row.Context == "internal"
+            ? Removed("internal", row, value, warn)
+            : row.Type switch
+            {
+                "bool" => ValueParsers.Bool(value) is null ? Removed("bool", row, value, warn) : value,
+                "enum" when IsComplete => IsAmong(row, value) ? value : Removed("enum", row, value, warn),
+                "integer" or "real" when IsComplete => Clamped(row, value, warn),
+                _ => value,
+            };
     }
 
     private static bool IsAmong(ParameterRow row, string value)
@@ -186,7 +227,8 @@ internal sealed class ParameterCatalog : IParameterCatalog
 
         // pg_settings does not list this alias of a log level.
         var isDebug = row.Values.Contains("debug2") && value.Equals("debug", StringComparison.OrdinalIgnoreCase);
-        return isDebug || row.Values.Contains(value, StringComparer.OrdinalIgnoreCase)
+        return isDebug
+            || row.Values.Contains(value, StringComparer.OrdinalIgnoreCase)
             || (takesBooleans && ValueParsers.Bool(value) is not null);
     }
 

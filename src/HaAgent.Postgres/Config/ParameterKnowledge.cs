@@ -47,7 +47,10 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
         }
 
         var kept = File.Exists(CacheFile)
-            ? ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile, stop).ConfigureAwait(false), installed.VersionText)
+            ? ParameterCatalog.FromJson(
+                await File.ReadAllTextAsync(CacheFile, stop).ConfigureAwait(false),
+                installed.VersionText
+            )
             : null;
         var catalog = kept ?? await binary.DescribeAsync(stop).ConfigureAwait(false);
         _known = new(installed.VersionText, catalog);
@@ -64,14 +67,17 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
         }
 
         var rows = await session.QueryAsync(PostgresQueries.Parameters).ConfigureAwait(false);
-        var catalog = ParameterCatalog.FromServer(rows.Select(row => new ParameterRow(
-            (string)row[0]!, // name, vartype and context are never null
-            (string)row[1]!,
-            (string?)row[2],
-            (string?)row[3],
-            (string?)row[4],
-            [.. ((string?)row[5])?.Split('\n') ?? []],
-            (string)row[6]!)));
+        var catalog = ParameterCatalog.FromServer(
+            rows.Select(row => new ParameterRow(
+                (string)row[0]!, // name, vartype and context are never null
+                (string)row[1]!,
+                (string?)row[2],
+                (string?)row[3],
+                (string?)row[4],
+                [.. ((string?)row[5])?.Split('\n') ?? []],
+                (string)row[6]!
+            ))
+        );
         _known = new(version, catalog);
         _complete = catalog;
         try

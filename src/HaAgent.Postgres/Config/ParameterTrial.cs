@@ -10,7 +10,11 @@ namespace HaAgent.Postgres.Config;
 /// in a directory of their own, so that a mistake in <c>postgresql.auto.conf</c> or in the base file is not blamed on them.
 /// </remarks>
 /// <param name="warn">Told when the check gave no result.</param>
-internal sealed partial class ParameterTrial(ProcessRunner runner, Func<PostgresEffectiveConfiguration> configuration, Action<string> warn)
+internal sealed partial class ParameterTrial(
+    ProcessRunner runner,
+    Func<PostgresEffectiveConfiguration> configuration,
+    Action<string> warn
+)
 {
     /// <summary>A start after a crash waits for it, and so does a session with the server that runs.</summary>
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(3);
@@ -19,7 +23,13 @@ internal sealed partial class ParameterTrial(ProcessRunner runner, Func<Postgres
     private const int Looks = 3;
 
     /// <summary>Makes it write its messages in English and to us, whatever the file says.</summary>
-    private static readonly string[] Speak = ["--log_min_messages=log", "--log_destination=stderr", "--lc_messages=C", "--log_line_prefix="];
+    private static readonly string[] Speak =
+    [
+        "--log_min_messages=log",
+        "--log_destination=stderr",
+        "--lc_messages=C",
+        "--log_line_prefix=",
+    ];
 
     private volatile Verdict? _last;
 
@@ -29,10 +39,14 @@ internal sealed partial class ParameterTrial(ProcessRunner runner, Func<Postgres
     /// <param name="program">The installed one.</param>
     /// <returns>The names among <paramref name="parameters"/> that it refuses; none when it could not be asked.</returns>
     public async Task<ImmutableHashSet<string>> RefusedAsync(
-        ServerBinary.Known program, IReadOnlyDictionary<string, string> parameters, CancellationToken stop)
+        ServerBinary.Known program,
+        IReadOnlyDictionary<string, string> parameters,
+        CancellationToken stop
+    )
     {
         // It would lead the program to the real data directory, and to the files there.
-        parameters = parameters.Where(pair => !pair.Key.Equals("data_directory", StringComparison.OrdinalIgnoreCase))
+        parameters = parameters
+            .Where(pair => !pair.Key.Equals("data_directory", StringComparison.OrdinalIgnoreCase))
             .ToDictionary(StringComparer.OrdinalIgnoreCase);
         var text = PostgresConfFile.Render(include: null, parameters, recovery: null);
         if (_last is { } last && last.Program == program && last.Text == text)
@@ -48,7 +62,9 @@ internal sealed partial class ParameterTrial(ProcessRunner runner, Func<Postgres
             {
                 for (var look = 0; look < Looks; look++)
                 {
-                    var left = parameters.Where(pair => !refused.Contains(pair.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase);
+                    var left = parameters
+                        .Where(pair => !refused.Contains(pair.Key))
+                        .ToDictionary(StringComparer.OrdinalIgnoreCase);
                     var result = await ReadAsync(directory, left, stop).ConfigureAwait(false);
                     if (result.Succeeded)
                     {
@@ -60,8 +76,10 @@ internal sealed partial class ParameterTrial(ProcessRunner runner, Func<Postgres
                     if (named.Count == 0)
                     {
                         // Another try would end in the same way, and a start may be waiting.
-                        warn("The parameters could not be tried before they are written, so PostgreSQL may refuse them all: "
-                            + result.Complaint.Replace(directory + "/", "", StringComparison.Ordinal));
+                        warn(
+                            "The parameters could not be tried before they are written, so PostgreSQL may refuse them all: "
+                                + result.Complaint.Replace(directory + "/", "", StringComparison.Ordinal)
+                        );
                         break;
                     }
 
@@ -81,16 +99,24 @@ internal sealed partial class ParameterTrial(ProcessRunner runner, Func<Postgres
         return refused;
     }
 
-    private async Task<ProcessResult> ReadAsync(string directory, Dictionary<string, string> parameters, CancellationToken stop)
+    private async Task<ProcessResult> ReadAsync(
+        string directory,
+        Dictionary<string, string> parameters,
+        CancellationToken stop
+    )
     {
         var file = Path.Combine(directory, "trial.conf");
-        await File.WriteAllTextAsync(file, PostgresConfFile.Render(include: null, parameters, recovery: null), stop).ConfigureAwait(false);
+        await File.WriteAllTextAsync(file, PostgresConfFile.Render(include: null, parameters, recovery: null), stop)
+            .ConfigureAwait(false);
         var command = new Command(
-            configuration().Tool("postgres"), ["-C", "max_connections", "-D", directory, "--config-file=" + file, .. Speak]);
+            configuration().Tool("postgres"),
+            ["-C", "max_connections", "-D", directory, "--config-file=" + file, .. Speak]
+        );
         return await runner.RunAsync(command, Within, stop).ConfigureAwait(false);
     }
 
-    internal static IEnumerable<string> Named(string complaints) => Complaint().Matches(complaints).Select(match => match.Groups["name"].Value);
+    internal static IEnumerable<string> Named(string complaints) =>
+        Complaint().Matches(complaints).Select(match => match.Groups["name"].Value);
 
     /// <summary>All messages name their parameter in this way.</summary>
     [GeneratedRegex("parameter (name )?\"(?<name>[^\"]+)\"")]

@@ -9,19 +9,33 @@ namespace HaAgent.Postgres.Config;
 internal static class ParameterValue
 {
     private static readonly (string Unit, double Factor)[] Bytes =
-        [("TB", 1099511627776), ("GB", 1073741824), ("MB", 1048576), ("kB", 1024), ("B", 1)];
+    [
+        ("TB", 1099511627776),
+        ("GB", 1073741824),
+        ("MB", 1048576),
+        ("kB", 1024),
+        ("B", 1),
+    ];
 
     private static readonly (string Unit, double Factor)[] Seconds =
-        [("d", 86400), ("h", 3600), ("min", 60), ("s", 1), ("ms", 0.001), ("us", 0.000001)];
+    [
+        ("d", 86400),
+        ("h", 3600),
+        ("min", 60),
+        ("s", 1),
+        ("ms", 0.001),
+        ("us", 0.000001),
+    ];
 
     /// <summary>A scalar or a list of scalars as it is written to <c>postgresql.conf</c>.</summary>
-    public static string Text(JsonNode value) => value.GetValueKind() switch
-    {
-        JsonValueKind.Array => string.Join(", ", value.AsArray().Select(ValueParsers.Text)),
-        JsonValueKind.True => "on",
-        JsonValueKind.False => "off",
-        _ => ValueParsers.Text(value) ?? "",
-    };
+    public static string Text(JsonNode value) =>
+        value.GetValueKind() switch
+        {
+            JsonValueKind.Array => string.Join(", ", value.AsArray().Select(ValueParsers.Text)),
+            JsonValueKind.True => "on",
+            JsonValueKind.False => "off",
+            _ => ValueParsers.Text(value) ?? "",
+        };
 
     /// <summary>In the parameter's base unit; null when it is no number, or has a unit that does not fit.</summary>
     public static double? Number(string value, ParameterRow row)
@@ -31,7 +45,8 @@ internal static class ParameterValue
             return ValueParsers.Integer(value, row.Unit);
         }
 
-        return double.TryParse(value.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var plain)
+        return
+            double.TryParse(value.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var plain)
             && double.IsFinite(plain)
             ? plain
             : WithUnit(value.Trim(), row.Unit);
@@ -43,8 +58,11 @@ internal static class ParameterValue
     /// </summary>
     public static string ForPeople(string setting, string? unit)
     {
-        if (unit is null || !double.TryParse(setting, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-            || number <= 0)
+        if (
+            unit is null
+            || !double.TryParse(setting, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            || number <= 0
+        )
         {
             return setting;
         }
@@ -70,12 +88,21 @@ internal static class ParameterValue
     }
 
     /// <summary>Likewise, of a value as somebody wrote it: <c>20480kB</c> is <c>20MB</c>, and <c>true</c> is <c>on</c>.</summary>
-    public static string ForPeople(string value, ParameterRow row) => row.Type switch
-    {
-        "bool" => ValueParsers.Bool(value) switch { true => "on", false => "off", null => value },
-        "integer" or "real" when Number(value, row) is { } number => ForPeople(number.ToString("R", CultureInfo.InvariantCulture), row.Unit),
-        _ => value,
-    };
+    public static string ForPeople(string value, ParameterRow row) =>
+        row.Type switch
+        {
+            "bool" => ValueParsers.Bool(value) switch
+            {
+                true => "on",
+                false => "off",
+                null => value,
+            },
+            "integer" or "real" when Number(value, row) is { } number => ForPeople(
+                number.ToString("R", CultureInfo.InvariantCulture),
+                row.Unit
+            ),
+            _ => value,
+        };
 
     private static double? WithUnit(string value, string? unit)
     {

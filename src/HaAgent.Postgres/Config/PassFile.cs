@@ -33,7 +33,8 @@ internal static class PassFile
     /// Writes it, readable by the owner alone: libpq ignores it otherwise. Nothing is written when no password is
     /// known.
     /// </summary>
-    public static void Write(string path, UpstreamAddress target, params UserCredentials[] users) => Write(path, Render(target, users));
+    public static void Write(string path, UpstreamAddress target, params UserCredentials[] users) =>
+        Write(path, Render(target, users));
 
     private static void Write(string path, string content)
     {
@@ -48,13 +49,15 @@ internal static class PassFile
     public static void Write(string path, IEnumerable<UpstreamAddress> targets, UserCredentials user) =>
         Write(path, string.Concat(targets.Select(target => Render(target, user))));
 
-    private static string Line(string host, int port, UserCredentials user) => string.Join(
-        ':',
-        Escaped(host),
-        port.ToString(CultureInfo.InvariantCulture),
-        "*",
-        user.Username is { } name ? Escaped(name) : "*",
-        Escaped(user.Password!)); // callers have looked
+    private static string Line(string host, int port, UserCredentials user) =>
+        string.Join(
+            ':',
+            Escaped(host),
+            port.ToString(CultureInfo.InvariantCulture),
+            "*",
+            user.Username is { } name ? Escaped(name) : "*",
+            Escaped(user.Password!)
+        ); // callers have looked
 
     private static string Escaped(string text) =>
         text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace(":", "\\:", StringComparison.Ordinal);

@@ -16,7 +16,10 @@ internal static class PostgresConfFile
     /// <param name="include">The base file (relative to this one) or the custom file; null: none.</param>
     /// <param name="recovery">Null on a primary.</param>
     public static string Render(
-        string? include, IReadOnlyDictionary<string, string> parameters, IReadOnlyDictionary<string, string>? recovery)
+        string? include,
+        IReadOnlyDictionary<string, string> parameters,
+        IReadOnlyDictionary<string, string>? recovery
+    )
     {
         var text = new StringBuilder(Header);
         if (include is not null)
@@ -55,8 +58,11 @@ internal static class PostgresConfFile
         var lines = generated.Split('\n').ToList();
         lines.RemoveAll(line => parameter.Equals(NameOf(line), StringComparison.OrdinalIgnoreCase));
         var end = lines.IndexOf(RecoveryMark.TrimEnd()) is >= 0 and var recovery ? recovery - 1 : lines.Count - 1; // an empty line is before it
-        var next = lines.FindIndex(line => NameOf(line) is { } name && name != "include"
-            && StringComparer.OrdinalIgnoreCase.Compare(name, parameter) > 0);
+        var next = lines.FindIndex(line =>
+            NameOf(line) is { } name
+            && name != "include"
+            && StringComparer.OrdinalIgnoreCase.Compare(name, parameter) > 0
+        );
         lines.Insert(next >= 0 && next < end ? next : end, $"{parameter} = {Quoted(value)}");
         return string.Join('\n', lines);
     }
@@ -70,9 +76,12 @@ internal static class PostgresConfFile
     public static bool IsName(string name)
     {
         var parts = name.Split('.');
-        return parts.Length <= 2 && parts.All(part => part.Length > 0
-            && (char.IsAsciiLetter(part[0]) || part[0] == '_')
-            && part.All(c => char.IsAsciiLetterOrDigit(c) || c == '_'));
+        return parts.Length <= 2
+            && parts.All(part =>
+                part.Length > 0
+                && (char.IsAsciiLetter(part[0]) || part[0] == '_')
+                && part.All(c => char.IsAsciiLetterOrDigit(c) || c == '_')
+            );
     }
 
     /// <summary>

@@ -7,13 +7,24 @@ internal static class RecoveryParameters
 {
     private static readonly HashSet<string> Names = new(StringComparer.OrdinalIgnoreCase)
     {
-        "archive_cleanup_command", "restore_command", "recovery_end_command", "primary_conninfo", "primary_slot_name",
+        "archive_cleanup_command",
+        "restore_command",
+        "recovery_end_command",
+        "primary_conninfo",
+        "primary_slot_name",
         "recovery_target",
-        "recovery_target_time", "recovery_target_xid", "recovery_target_timeline", "recovery_target_name",
+        "recovery_target_time",
+        "recovery_target_xid",
+        "recovery_target_timeline",
+        "recovery_target_name",
         "recovery_target_lsn",
-        "recovery_target_inclusive", "recovery_target_action", "pause_at_recovery_target", "recovery_min_apply_delay",
+        "recovery_target_inclusive",
+        "recovery_target_action",
+        "pause_at_recovery_target",
+        "recovery_min_apply_delay",
         "standby_mode",
-        "trigger_file", "promote_trigger_file",
+        "trigger_file",
+        "promote_trigger_file",
     };
 
     public static bool Contains(string name) => Names.Contains(name);
@@ -25,8 +36,11 @@ internal static class RecoveryParameters
     /// <param name="primaryConnInfo">Null: nobody is followed.</param>
     /// <param name="slotName">Null: no slot is used.</param>
     public static SortedDictionary<string, string> ForStandby(
-        IEnumerable<KeyValuePair<string, string>> recoveryConf, string? primaryConnInfo, string? slotName,
-            PostgresVersion version)
+        IEnumerable<KeyValuePair<string, string>> recoveryConf,
+        string? primaryConnInfo,
+        string? slotName,
+        PostgresVersion version
+    )
     {
         var settings = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in recoveryConf)
@@ -39,10 +53,12 @@ internal static class RecoveryParameters
                     settings["promote_trigger_file"] = value;
                 }
             }
-            else if (Names.Contains(lower)
-                && lower is not ("primary_conninfo" or "primary_slot_name" or "standby_mode"
-                    or "pause_at_recovery_target")
-                && !lower.StartsWith("recovery_target", StringComparison.Ordinal))
+            else if (
+                Names.Contains(lower)
+                && lower
+                    is not ("primary_conninfo" or "primary_slot_name" or "standby_mode" or "pause_at_recovery_target")
+                && !lower.StartsWith("recovery_target", StringComparison.Ordinal)
+            )
             {
                 settings[lower] = value;
             }

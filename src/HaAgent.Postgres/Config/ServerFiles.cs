@@ -10,7 +10,8 @@ internal sealed record FilePlan(
     PostgresVersion Version,
     bool IsPrimary,
     WalSource? Follow,
-    bool KeepsHba = false)
+    bool KeepsHba = false
+)
 {
     public bool LeadsStandbyCluster => Follow?.Remote is not null;
 }
@@ -56,10 +57,13 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
     /// even a file that is changed at this moment.
     /// </remarks>
     public List<string> CommandLine(FilePlan plan) =>
-    [
-        "-D", options.DataDirectory, "--data-directory=" + options.DataDirectory, "--config-file=" + ConfPath(plan.Configuration),
-        .. plan.Parameters.CommandLine(),
-    ];
+        [
+            "-D",
+            options.DataDirectory,
+            "--data-directory=" + options.DataDirectory,
+            "--config-file=" + ConfPath(plan.Configuration),
+            .. plan.Parameters.CommandLine(),
+        ];
 
     public string ConfPath(PostgresEffectiveConfiguration configuration) =>
         Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
@@ -67,8 +71,11 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
     /// <summary>Lines to add to the pg_hba.conf that initdb made, when nothing else says what it should hold.</summary>
     public void AppendBootstrapHba(PostgresEffectiveConfiguration configuration)
     {
-        if (options.BootstrapHba.IsEmpty || configuration.HbaLines(isPrimary: true) is not null
-            || configuration.Parameters(isPrimary: true).ContainsKey("hba_file"))
+        if (
+            options.BootstrapHba.IsEmpty
+            || configuration.HbaLines(isPrimary: true) is not null
+            || configuration.Parameters(isPrimary: true).ContainsKey("hba_file")
+        )
         {
             return;
         }
@@ -82,7 +89,10 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
     {
         var configuration = plan.Configuration;
         var parameters = new SortedDictionary<string, string>(plan.Parameters.Values, StringComparer.OrdinalIgnoreCase);
-        var (hbaLines, identLines) = (configuration.HbaLines(plan.IsPrimary, plan.LeadsStandbyCluster), configuration.IdentLines(plan.IsPrimary, plan.LeadsStandbyCluster));
+        var (hbaLines, identLines) = (
+            configuration.HbaLines(plan.IsPrimary, plan.LeadsStandbyCluster),
+            configuration.IdentLines(plan.IsPrimary, plan.LeadsStandbyCluster)
+        );
         var ownHba = OwnFile(parameters, "hba_file", "pg_hba", hbaLines, warn);
         var ownIdent = OwnFile(parameters, "ident_file", "pg_ident", identLines, warn);
         commitNames.AddTo(parameters, ConfPath(configuration));
@@ -94,7 +104,10 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
         }
 
         var changed = WriteIfDifferent(
-            ConfPath(configuration), PostgresConfFile.Render(include, parameters, recovery), like: Path.GetFullPath(include, options.ConfigDirectory));
+            ConfPath(configuration),
+            PostgresConfFile.Render(include, parameters, recovery),
+            like: Path.GetFullPath(include, options.ConfigDirectory)
+        );
         changed |= !plan.KeepsHba && WriteLines(ownHba, hbaLines);
         changed |= WriteLines(ownIdent, identLines);
         return changed | CleanAutoConf();
@@ -131,9 +144,13 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
             connInfo = ConnInfo.Render(keys);
         }
 
-        var slot = plan.Configuration.UseSlots ? plan.Follow?.Slot(own: new Core.Model.NodeName(options.Name).SlotName()) : null;
+        var slot = plan.Configuration.UseSlots
+            ? plan.Follow?.Slot(own: new Core.Model.NodeName(options.Name).SlotName())
+            : null;
         var settings = RecoveryParameters.ForStandby(plan.Parameters.Recovery, connInfo, slot, plan.Version);
-        foreach (var name in settings.Keys.Where(name => settings[name].Contains('\0', StringComparison.Ordinal)).ToList())
+        foreach (
+            var name in settings.Keys.Where(name => settings[name].Contains('\0', StringComparison.Ordinal)).ToList()
+        )
         {
             warn($"Removing recovery parameter={name}: its value holds a zero byte");
             settings.Remove(name);
@@ -165,9 +182,11 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
             else
             {
                 var copy = copies.Find(name);
-                warn(copy is null
-                    ? $"{path} is missing, and there is no copy of it: PostgreSQL takes its defaults for whatever it held"
-                    : $"{path} was missing and is restored from the copy in {options.DataDirectory}");
+                warn(
+                    copy is null
+                        ? $"{path} is missing, and there is no copy of it: PostgreSQL takes its defaults for whatever it held"
+                        : $"{path} was missing and is restored from the copy in {options.DataDirectory}"
+                );
                 WriteIfDifferent(path, copy ?? "");
             }
         }
@@ -177,7 +196,12 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
 
     /// <summary>The path of a file that the agent writes; null when the parameter points elsewhere.</summary>
     private string? OwnFile(
-        SortedDictionary<string, string> parameters, string parameter, string name, List<string>? lines, Action<string> warn)
+        SortedDictionary<string, string> parameters,
+        string parameter,
+        string name,
+        List<string>? lines,
+        Action<string> warn
+    )
     {
         var own = Path.Combine(options.ConfigDirectory, name + ".conf");
         if (parameters.TryGetValue(parameter, out var configured) && configured.Length > 0)
@@ -189,7 +213,9 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
                 return full == own ? own : null;
             }
 
-            warn($"postgresql.parameters.{parameter} = '{configured}': {full} does not exist. PostgreSQL gets the lines of postgresql.{name} instead");
+            warn(
+                $"postgresql.parameters.{parameter} = '{configured}': {full} does not exist. PostgreSQL gets the lines of postgresql.{name} instead"
+            );
         }
 
         parameters[parameter] = own;

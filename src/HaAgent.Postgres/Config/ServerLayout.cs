@@ -8,17 +8,19 @@ namespace HaAgent.Postgres.Config;
 internal sealed class ServerLayout(PostgresOptions options)
 {
     /// <summary>Why no server may be started with these files; null: nothing is against it.</summary>
-    public string? Objection(PostgresEffectiveConfiguration configuration) => Guarded(() => OtherServer(ConfReader.Read(OperatorsFile(configuration))));
+    public string? Objection(PostgresEffectiveConfiguration configuration) =>
+        Guarded(() => OtherServer(ConfReader.Read(OperatorsFile(configuration))));
 
     /// <summary>
     /// Why no data directory may be created here. It is better to know what would prevent a start before initdb or a base backup has run.
     /// </summary>
     /// <remarks>The content of the data directory does not matter, because it is replaced.</remarks>
-    public string? ObjectionToCreation(PostgresEffectiveConfiguration configuration) => Guarded(() =>
-    {
-        var settings = ConfReader.Read(OperatorsFile(configuration)).FindAll(setting => IsOutside(setting.File));
-        return OtherServer(settings) ?? MissingFile(configuration, settings) ?? MissingFolder();
-    });
+    public string? ObjectionToCreation(PostgresEffectiveConfiguration configuration) =>
+        Guarded(() =>
+        {
+            var settings = ConfReader.Read(OperatorsFile(configuration)).FindAll(setting => IsOutside(setting.File));
+            return OtherServer(settings) ?? MissingFile(configuration, settings) ?? MissingFolder();
+        });
 
     /// <summary>The file with the settings that the agent does not manage: the operator's, or the one of initdb.</summary>
     /// <returns>It may not exist yet.</returns>
@@ -30,14 +32,20 @@ internal sealed class ServerLayout(PostgresOptions options)
         }
 
         var stem = Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName);
-        var isOriginal = !File.Exists(stem + ".base.conf") && File.Exists(stem + ".conf") && !PostgresConfFile.IsGenerated(File.ReadAllText(stem + ".conf"));
+        var isOriginal =
+            !File.Exists(stem + ".base.conf")
+            && File.Exists(stem + ".conf")
+            && !PostgresConfFile.IsGenerated(File.ReadAllText(stem + ".conf"));
         return isOriginal ? stem + ".conf" : stem + ".base.conf";
     }
 
     /// <summary>Two names of the same directory, which need not exist yet.</summary>
     internal static bool IsSame(string one, string other)
     {
-        var (a, b) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(one)), Path.TrimEndingDirectorySeparator(Path.GetFullPath(other)));
+        var (a, b) = (
+            Path.TrimEndingDirectorySeparator(Path.GetFullPath(one)),
+            Path.TrimEndingDirectorySeparator(Path.GetFullPath(other))
+        );
         return a == b || Real(a) == Real(b);
     }
 
@@ -49,7 +57,12 @@ internal sealed class ServerLayout(PostgresOptions options)
 
     private string? MissingFile(PostgresEffectiveConfiguration configuration, List<ConfSetting> settings)
     {
-        if (configuration.CustomConf is { } custom && OperatorsFile(configuration) is var file && IsOutside(file) && !File.Exists(file))
+        if (
+            configuration.CustomConf is { } custom
+            && OperatorsFile(configuration) is var file
+            && IsOutside(file)
+            && !File.Exists(file)
+        )
         {
             return $"postgresql.custom_conf = '{custom}': {file} does not exist, and PostgreSQL does not start without it";
         }
@@ -69,15 +82,18 @@ internal sealed class ServerLayout(PostgresOptions options)
 
         var present = UnixFile.NearestFolder(folder);
         return UnixFile.IsWritable(present) ? null
-            : present == folder ? $"postgresql.config_dir = '{folder}': is not writable for this user, and the agent writes postgresql.conf there"
+            : present == folder
+                ? $"postgresql.config_dir = '{folder}': is not writable for this user, and the agent writes postgresql.conf there"
             : $"postgresql.config_dir = '{folder}': does not exist and cannot be created, because {present} is not writable for this user";
     }
 
-    private bool IsOutside(string path) => !(path + "/").StartsWith(options.DataDirectory + "/", StringComparison.Ordinal);
+    private bool IsOutside(string path) =>
+        !(path + "/").StartsWith(options.DataDirectory + "/", StringComparison.Ordinal);
 
     /// <summary>With all links resolved, also of a directory that is still to be made.</summary>
     private static string Real(string path) =>
-        UnixFile.Canonical(path) ?? (Path.GetDirectoryName(path) is { } parent ? Path.Combine(Real(parent), Path.GetFileName(path)) : path);
+        UnixFile.Canonical(path)
+        ?? (Path.GetDirectoryName(path) is { } parent ? Path.Combine(Real(parent), Path.GetFileName(path)) : path);
 
     private static string? Guarded(Func<string?> look)
     {

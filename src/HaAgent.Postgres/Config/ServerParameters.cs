@@ -13,7 +13,8 @@ namespace HaAgent.Postgres.Config;
 internal sealed record ServerParameters(
     ImmutableSortedDictionary<string, string> Values,
     ImmutableSortedDictionary<string, string> Recovery,
-    ImmutableSortedDictionary<string, string> Wanted)
+    ImmutableSortedDictionary<string, string> Wanted
+)
 {
     /// <summary>No server can have more processes than this (<c>MAX_BACKENDS</c>, in all supported versions).</summary>
     private const long MostProcesses = 262143;
@@ -35,7 +36,8 @@ internal sealed record ServerParameters(
         IEnumerable<KeyValuePair<string, string>> recovery,
         IReadOnlySet<string> refused,
         IReadOnlyDictionary<string, long> floors,
-        Action<string> warn)
+        Action<string> warn
+    )
     {
         var values = WithoutRefused(configured, refused, warn);
         foreach (var (name, value) in ControlledParameters.Defaults)
@@ -57,15 +59,21 @@ internal sealed record ServerParameters(
         return new(
             values.ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase),
             WithoutRefused(recovery, refused, warn).ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase),
-            wanted.ToImmutable());
+            wanted.ToImmutable()
+        );
     }
 
     /// <summary>What each server must be started with, whatever other files say.</summary>
     public IEnumerable<string> CommandLine() =>
-        Values.Where(pair => ControlledParameters.IsOnCommandLine(pair.Key)).Select(pair => $"--{pair.Key}={pair.Value}");
+        Values
+            .Where(pair => ControlledParameters.IsOnCommandLine(pair.Key))
+            .Select(pair => $"--{pair.Key}={pair.Value}");
 
     private static SortedDictionary<string, string> WithoutRefused(
-        IEnumerable<KeyValuePair<string, string>> parameters, IReadOnlySet<string> refused, Action<string> warn)
+        IEnumerable<KeyValuePair<string, string>> parameters,
+        IReadOnlySet<string> refused,
+        Action<string> warn
+    )
     {
         var result = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (name, value) in parameters)
@@ -86,27 +94,38 @@ internal sealed record ServerParameters(
     /// <summary>Each value may be valid, but a server with all of them together does not start.</summary>
     private static void KeepToWhatAServerCanHave(SortedDictionary<string, string> values, Action<string> warn)
     {
-        var processes = CountProcesses.Sum(name => Number(values, name)) + ProcessesOfItsOwn
-            + Number(values, "autovacuum_max_workers") + Number(values, "autovacuum_worker_slots");
+        var processes =
+            CountProcesses.Sum(name => Number(values, name))
+            + ProcessesOfItsOwn
+            + Number(values, "autovacuum_max_workers")
+            + Number(values, "autovacuum_worker_slots");
         if (processes > MostProcesses)
         {
-            foreach (var (name, value) in ControlledParameters.Defaults.Where(pair => CountProcesses.Contains(pair.Key)))
+            foreach (
+                var (name, value) in ControlledParameters.Defaults.Where(pair => CountProcesses.Contains(pair.Key))
+            )
             {
-                warn($"postgresql parameter {name}={values[name]} failed validation, defaulting to {value}: "
-                    + $"{string.Join(" + ", CountProcesses)} is more than the {MostProcesses} processes that PostgreSQL can have");
+                warn(
+                    $"postgresql parameter {name}={values[name]} failed validation, defaulting to {value}: "
+                        + $"{string.Join(" + ", CountProcesses)} is more than the {MostProcesses} processes that PostgreSQL can have"
+                );
                 values[name] = value;
             }
         }
 
         const string ForSuperusers = "superuser_reserved_connections";
         const string ForOthers = "reserved_connections";
-        var reserved = (values.ContainsKey(ForSuperusers) ? Number(values, ForSuperusers) : ReservedByDefault) + Number(values, ForOthers);
+        var reserved =
+            (values.ContainsKey(ForSuperusers) ? Number(values, ForSuperusers) : ReservedByDefault)
+            + Number(values, ForOthers);
         if (reserved >= Number(values, "max_connections"))
         {
             foreach (var name in new[] { ForSuperusers, ForOthers }.Where(values.ContainsKey))
             {
-                warn($"Removing parameter={name} value={values[name]} from the config: with it {reserved} connections are reserved, and "
-                    + $"max_connections={values["max_connections"]} leaves none to others");
+                warn(
+                    $"Removing parameter={name} value={values[name]} from the config: with it {reserved} connections are reserved, and "
+                        + $"max_connections={values["max_connections"]} leaves none to others"
+                );
                 values.Remove(name);
             }
         }

@@ -52,22 +52,30 @@ internal static class SocketDirectories
     {
         var items = Split(list);
         var outside = items.FindAll(item => !IsAmongTheData(item, options));
-        return outside.Count == items.Count ? null : string.Join(", ", (outside.Count == 0 ? [options.SocketsBeside] : outside).Select(Quoted));
+        return outside.Count == items.Count
+            ? null
+            : string.Join(", ", (outside.Count == 0 ? [options.SocketsBeside] : outside).Select(Quoted));
     }
 
     /// <summary>PostgreSQL reads a relative name as one below its data directory. An abstract socket (<c>@name</c>) is no file.</summary>
     private static bool IsAmongTheData(string item, PostgresOptions options)
     {
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(item, options.DataDirectory));
-        return !item.StartsWith('@') && (path == options.DataDirectory || path.StartsWith(options.DataDirectory + "/", StringComparison.Ordinal));
+        return !item.StartsWith('@')
+            && (
+                path == options.DataDirectory || path.StartsWith(options.DataDirectory + "/", StringComparison.Ordinal)
+            );
     }
 
     /// <summary>
     /// A folder for this server only, because the rules for clients may trust everybody who can reach the socket. It is relative, like the name
     /// that it replaces, so that it is short enough for a socket. The agent itself still connects by TCP. Asks the disk.
     /// </summary>
-    public static string Beside(PostgresOptions options) => Path.GetRelativePath(
-        DataDirectoryKey.Resolve(options.DataDirectory), DataDirectoryKey.Resolve(NeighbourFile.Of(options, "sockets")));
+    public static string Beside(PostgresOptions options) =>
+        Path.GetRelativePath(
+            DataDirectoryKey.Resolve(options.DataDirectory),
+            DataDirectoryKey.Resolve(NeighbourFile.Of(options, "sockets"))
+        );
 
     private static string Quoted(string item) =>
         item.AsSpan().ContainsAny(",\"") ? $"\"{item.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : item;

@@ -11,14 +11,21 @@ internal static class StatisticsFolder
     /// <param name="dataDirectory">Where <c>postgresql.auto.conf</c> is, and where a relative folder begins.</param>
     /// <param name="version">Of the server.</param>
     /// <param name="warn">Told when it cannot be created.</param>
-    public static void Prepare(string configurationFile, string dataDirectory, PostgresVersion version, Action<string> warn)
+    public static void Prepare(
+        string configurationFile,
+        string dataDirectory,
+        PostgresVersion version,
+        Action<string> warn
+    )
     {
         if (!version.Has(PostgresCapability.StatisticsInFiles))
         {
             return;
         }
 
-        var settings = ConfReader.Read(configurationFile).Concat(ConfReader.Read(PostgresConfFile.AutoConf(dataDirectory)));
+        var settings = ConfReader
+            .Read(configurationFile)
+            .Concat(ConfReader.Read(PostgresConfFile.AutoConf(dataDirectory)));
         if (settings.InForce(Parameter) is not { Value.Length: > 0 } setting)
         {
             return;
@@ -30,8 +37,10 @@ internal static class StatisticsFolder
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            warn($"{setting.Place} sets {Parameter} = '{setting.Value}'. PostgreSQL needs that folder to start, and it cannot be created ({e.Message}). "
-                + "Create it and give it to the user of PostgreSQL, or remove the line");
+            warn(
+                $"{setting.Place} sets {Parameter} = '{setting.Value}'. PostgreSQL needs that folder to start, and it cannot be created ({e.Message}). "
+                    + "Create it and give it to the user of PostgreSQL, or remove the line"
+            );
         }
     }
 }

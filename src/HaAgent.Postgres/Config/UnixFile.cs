@@ -65,7 +65,9 @@ internal static unsafe partial class UnixFile
         // stx_ino at 32, stx_dev_major and stx_dev_minor from 136.
         const uint InodeNumber = 0x100;
         var buffer = stackalloc byte[256];
-        return StatX(CurrentDirectory, path, 0, InodeNumber, buffer) == 0 ? new(*(ulong*)(buffer + 136), *(ulong*)(buffer + 32)) : default;
+        return StatX(CurrentDirectory, path, 0, InodeNumber, buffer) == 0
+            ? new(*(ulong*)(buffer + 136), *(ulong*)(buffer + 32))
+            : default;
     }
 
     /// <summary>

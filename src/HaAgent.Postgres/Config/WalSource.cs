@@ -12,10 +12,22 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
     private const string Scheme = "postgres://";
 
     /// <exception cref="FormatException">Its address cannot be read.</exception>
-    public static WalSource? Of(Upstream? upstream) => upstream is null ? null
-        : new([.. Urls(upstream).Select(url => UpstreamAddress.TryParse(url, out var address)
-            ? address
-            : throw new FormatException($"cannot follow {upstream.Name}: its conn_url is '{upstream.ConnUrl}'"))], upstream.Remote);
+    public static WalSource? Of(Upstream? upstream) =>
+        upstream is null
+            ? null
+            : new(
+                [
+                    .. Urls(upstream)
+                        .Select(url =>
+                            UpstreamAddress.TryParse(url, out var address)
+                                ? address
+                                : throw new FormatException(
+                                    $"cannot follow {upstream.Name}: its conn_url is '{upstream.ConnUrl}'"
+                                )
+                        ),
+                ],
+                upstream.Remote
+            );
 
     /// <summary>One for each host of a remote cluster; a member has one.</summary>
     public static IEnumerable<string> Urls(Upstream upstream) =>

@@ -14,10 +14,26 @@ internal static class CleanEnvironment
     /// </summary>
     private static readonly HashSet<string> DroppedNames = new(StringComparer.Ordinal)
     {
-        "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES",
-        "PGDATA", "PGHOST", "PGHOSTADDR", "PGPORT", "PGUSER", "PGDATABASE", "PGPASSWORD", "PGPASSFILE", "PGOPTIONS",
+        "NOTIFY_SOCKET",
+        "WATCHDOG_USEC",
+        "WATCHDOG_PID",
+        "LISTEN_FDS",
+        "LISTEN_PID",
+        "LISTEN_FDNAMES",
+        "PGDATA",
+        "PGHOST",
+        "PGHOSTADDR",
+        "PGPORT",
+        "PGUSER",
+        "PGDATABASE",
+        "PGPASSWORD",
+        "PGPASSFILE",
+        "PGOPTIONS",
         "PGSERVICE",
-        "PGSERVICEFILE", "PGAPPNAME", "PGCONNECT_TIMEOUT", "PGTARGETSESSIONATTRS",
+        "PGSERVICEFILE",
+        "PGAPPNAME",
+        "PGCONNECT_TIMEOUT",
+        "PGTARGETSESSIONATTRS",
     };
 
     public static IEnumerable<KeyValuePair<string, string>> Variables(IReadOnlyDictionary<string, string> added)
@@ -25,8 +41,11 @@ internal static class CleanEnvironment
         foreach (DictionaryEntry entry in Environment.GetEnvironmentVariables())
         {
             var name = (string)entry.Key;
-            if (!added.ContainsKey(name) && !DroppedNames.Contains(name)
-                && !Array.Exists(DroppedPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
+            if (
+                !added.ContainsKey(name)
+                && !DroppedNames.Contains(name)
+                && !Array.Exists(DroppedPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
+            )
             {
                 yield return new(name, (string?)entry.Value ?? "");
             }

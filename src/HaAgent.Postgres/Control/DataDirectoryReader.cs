@@ -23,7 +23,9 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
 
             if (UnixFile.Stat(path) is var (owner, _) && owner != UnixFile.CurrentUser)
             {
-                return new DataDirectory.Unreadable($"{path} belongs to user id {owner}, not to the agent's ({UnixFile.CurrentUser})");
+                return new DataDirectory.Unreadable(
+                    $"{path} belongs to user id {owner}, not to the agent's ({UnixFile.CurrentUser})"
+                );
             }
 
             return File.Exists(Path.Combine(path, PgControlFile.RelativePath))
@@ -52,7 +54,8 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
                 HasStandbySignal: File.Exists(Path.Combine(path, StandbySignal)),
                 HasBackupLabel: File.Exists(Path.Combine(path, "backup_label")),
                 Unfinished: marker.Exists,
-                UnixFile.Identity(path))
+                UnixFile.Identity(path)
+            )
             {
                 Damaged = rewinding.Exists,
                 CopyId = UnixFile.PersistentId(Path.Combine(path, PgControlFile.RelativePath)),
@@ -73,13 +76,16 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
             return new DataDirectory.Empty();
         }
 
-        var visible = Directory.EnumerateFileSystemEntries(path)
+        var visible = Directory
+            .EnumerateFileSystemEntries(path)
             .Select(entry => Path.GetFileName(entry)!)
             .Where(name => !name.StartsWith('.') && name != "lost+found")
             .Take(5)
             .ToList();
         return visible.Count == 0
             ? new DataDirectory.Empty()
-            : new DataDirectory.Foreign($"{path} has no {PgControlFile.RelativePath} but is not empty: {string.Join(", ", visible)}");
+            : new DataDirectory.Foreign(
+                $"{path} has no {PgControlFile.RelativePath} but is not empty: {string.Join(", ", visible)}"
+            );
     }
 }

@@ -31,13 +31,18 @@ internal static unsafe partial class DetachedProcess
     /// <returns>The program, held; null when it ended before it could be (its output says why).</returns>
     /// <exception cref="IOException">setsid could not be started.</exception>
     public static HeldProcess? Start(
-        string setsid, IReadOnlyList<string> program, IReadOnlyDictionary<string, string> environment,
-            string outputFile, KernelEvents events)
+        string setsid,
+        IReadOnlyList<string> program,
+        IReadOnlyDictionary<string, string> environment,
+        string outputFile,
+        KernelEvents events
+    )
     {
         List<string> arguments = ["setsid", "--fork", "--wait", .. program];
         using var argv = new NativeStrings(arguments);
-        using var envp = new NativeStrings(
-            [.. CleanEnvironment.Variables(environment).Select(variable => $"{variable.Key}={variable.Value}")]);
+        using var envp = new NativeStrings([
+            .. CleanEnvironment.Variables(environment).Select(variable => $"{variable.Key}={variable.Value}"),
+        ]);
         var waiter = Spawn(setsid, argv, envp, outputFile);
         while (!HasEnded(waiter))
         {
@@ -76,7 +81,9 @@ internal static unsafe partial class DetachedProcess
 
     private static int Spawn(string setsid, NativeStrings argv, NativeStrings envp, string outputFile)
     {
-        const int WriteOnly = 0x1, Create = 0x40, Append = 0x400;
+        const int WriteOnly = 0x1,
+            Create = 0x40,
+            Append = 0x400;
         const int OwnerReadWrite = 0x180; // 0600
         var attributes = stackalloc byte[AttributeRoom];
         var actions = stackalloc byte[FileActionsRoom];
@@ -91,12 +98,16 @@ internal static unsafe partial class DetachedProcess
             Check(AttributesSetMask(attributes, signals), "posix_spawnattr_setsigmask");
             Check(AttributesSetFlags(attributes, SetSignalDefaults | SetSignalMask), "posix_spawnattr_setflags");
             Check(ActionsOpen(actions, 0, "/dev/null", 0, 0), "posix_spawn_file_actions_addopen");
-            Check(ActionsOpen(actions, 1, outputFile, WriteOnly | Create | Append, OwnerReadWrite),
-                "posix_spawn_file_actions_addopen");
+            Check(
+                ActionsOpen(actions, 1, outputFile, WriteOnly | Create | Append, OwnerReadWrite),
+                "posix_spawn_file_actions_addopen"
+            );
             Check(ActionsDuplicate(actions, 1, 2), "posix_spawn_file_actions_adddup2");
             int pid;
-            Check(PosixSpawn(&pid, setsid, actions, attributes, argv.Pointer, envp.Pointer),
-                $"starting {setsid} with output to {outputFile}");
+            Check(
+                PosixSpawn(&pid, setsid, actions, attributes, argv.Pointer, envp.Pointer),
+                $"starting {setsid} with output to {outputFile}"
+            );
             return pid;
         }
         finally
@@ -151,7 +162,13 @@ internal static unsafe partial class DetachedProcess
 
     [LibraryImport("libc", EntryPoint = "posix_spawn", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int PosixSpawn(
-        int* pid, string path, byte* actions, byte* attributes, nint* argv, nint* envp);
+        int* pid,
+        string path,
+        byte* actions,
+        byte* attributes,
+        nint* argv,
+        nint* envp
+    );
 
     [LibraryImport("libc", EntryPoint = "posix_spawnattr_init")]
     private static partial int AttributesInit(byte* attributes);

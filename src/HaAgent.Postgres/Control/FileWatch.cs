@@ -22,10 +22,15 @@ internal sealed partial class FileWatch : IDisposable
     {
         const int CloseOnExec = 0x80000;
         const int NonBlocking = 0x800;
-        const uint Modified = 0x2, ClosedAfterWrite = 0x8, MovedTo = 0x80, Created = 0x100;
+        const uint Modified = 0x2,
+            ClosedAfterWrite = 0x8,
+            MovedTo = 0x80,
+            Created = 0x100;
         var descriptor = new Descriptor(InotifyInit(CloseOnExec | NonBlocking));
-        if (descriptor.IsInvalid
-            || InotifyAddWatch(descriptor, path, Modified | ClosedAfterWrite | MovedTo | Created) < 0)
+        if (
+            descriptor.IsInvalid
+            || InotifyAddWatch(descriptor, path, Modified | ClosedAfterWrite | MovedTo | Created) < 0
+        )
         {
             descriptor.Dispose();
             return null;
@@ -49,9 +54,7 @@ internal sealed partial class FileWatch : IDisposable
     {
         const int Room = 4096;
         var buffer = stackalloc byte[Room];
-        while (Read(_descriptor, buffer, Room) > 0)
-        {
-        }
+        while (Read(_descriptor, buffer, Room) > 0) { }
 
         Interlocked.Exchange(ref _changed!, NewSource()).TrySetResult();
     }
@@ -70,7 +73,11 @@ internal sealed partial class FileWatch : IDisposable
     private static partial int InotifyInit(int flags);
 
     [LibraryImport(
-        "libc", EntryPoint = "inotify_add_watch", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+        "libc",
+        EntryPoint = "inotify_add_watch",
+        SetLastError = true,
+        StringMarshalling = StringMarshalling.Utf8
+    )]
     private static partial int InotifyAddWatch(Descriptor descriptor, string path, uint mask);
 
     [LibraryImport("libc", EntryPoint = "read")]

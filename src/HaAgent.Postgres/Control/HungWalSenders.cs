@@ -32,5 +32,7 @@ internal static class HungWalSenders
 
     private static Lsn Position(ProcEntry sender) =>
         sender.Title.IndexOf(Streaming, StringComparison.Ordinal) is >= 0 and var at
-            && Lsn.TryParse(sender.Title[(at + Streaming.Length)..].Trim(), out var position) ? position : Lsn.Unknown;
+        && Lsn.TryParse(sender.Title[(at + Streaming.Length)..].Trim(), out var position)
+            ? position
+            : Lsn.Unknown;
 }

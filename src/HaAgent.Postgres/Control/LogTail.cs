@@ -46,8 +46,12 @@ internal sealed class LogTail
     {
         try
         {
-            using var file =
-                new FileStream(_path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var file = new FileStream(
+                _path,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete
+            );
             file.Position = Math.Max(_from, file.Length - LongestTail);
             using var reader = new StreamReader(file, Encoding.UTF8);
             return reader.ReadToEnd().Trim();

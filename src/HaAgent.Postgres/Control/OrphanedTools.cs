@@ -42,7 +42,9 @@ internal static class OrphanedTools
 
             if (Instant.Now(clock) >= deadline)
             {
-                throw new IOException($"{tools[0].Name} (pid {tools[0].Pid}) works on {dataDirectory} and cannot be ended");
+                throw new IOException(
+                    $"{tools[0].Name} (pid {tools[0].Pid}) works on {dataDirectory} and cannot be ended"
+                );
             }
 
             await Task.Delay(Pause, clock).ConfigureAwait(false);
@@ -52,17 +54,23 @@ internal static class OrphanedTools
     }
 
     /// <summary>The processor time, in clock ticks, of all tools that work on this data directory now.</summary>
-    public static long ProcessorTicks(string dataDirectory) => Find(dataDirectory).Sum(tool => ProcScan.ProcessorTicks(tool.Pid));
+    public static long ProcessorTicks(string dataDirectory) =>
+        Find(dataDirectory).Sum(tool => ProcScan.ProcessorTicks(tool.Pid));
 
     private static List<(int Pid, string Name)> Find(string dataDirectory)
     {
         var found = new List<(int, string)>();
         foreach (var folder in Directory.EnumerateDirectories("/proc"))
         {
-            if (int.TryParse(Path.GetFileName(folder), out var pid) && Words(folder, "cmdline") is [var program, .. var words]
-                && ((Names.Contains(Path.GetFileName(program)) && words.Any(word => NamesIt(word, dataDirectory)))
-                    || Words(folder, "environ").Contains($"{Mark}={dataDirectory}"))
-                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory))
+            if (
+                int.TryParse(Path.GetFileName(folder), out var pid)
+                && Words(folder, "cmdline") is [var program, .. var words]
+                && (
+                    (Names.Contains(Path.GetFileName(program)) && words.Any(word => NamesIt(word, dataDirectory)))
+                    || Words(folder, "environ").Contains($"{Mark}={dataDirectory}")
+                )
+                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
+            )
             {
                 found.Add((pid, Path.GetFileName(program)));
             }
@@ -78,7 +86,9 @@ internal static class OrphanedTools
     {
         try
         {
-            return Encoding.UTF8.GetString(File.ReadAllBytes(Path.Combine(folder, file))).Split('\0', StringSplitOptions.RemoveEmptyEntries);
+            return Encoding
+                .UTF8.GetString(File.ReadAllBytes(Path.Combine(folder, file)))
+                .Split('\0', StringSplitOptions.RemoveEmptyEntries);
         }
         catch (IOException)
         {

@@ -9,7 +9,10 @@ namespace HaAgent.Postgres.Control;
 /// The rest of the control file, as <c>pg_controldata</c> prints it, and the WAL records around the shutdown checkpoint.
 /// </summary>
 internal sealed class PgControlData(
-    ProcessRunner runner, Func<PostgresEffectiveConfiguration> configuration, string dataDirectory)
+    ProcessRunner runner,
+    Func<PostgresEffectiveConfiguration> configuration,
+    string dataDirectory
+)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -34,7 +37,14 @@ internal sealed class PgControlData(
                 "max_locks_per_transaction" => "max_locks_per_xact setting",
                 _ => name + " setting",
             };
-            if (long.TryParse(values.GetValueOrDefault(label), NumberStyles.None, CultureInfo.InvariantCulture, out var limit))
+            if (
+                long.TryParse(
+                    values.GetValueOrDefault(label),
+                    NumberStyles.None,
+                    CultureInfo.InvariantCulture,
+                    out var limit
+                )
+            )
             {
                 limits[name] = limit;
             }
@@ -66,19 +76,23 @@ internal sealed class PgControlData(
             return null;
         }
 
-        var (finalPosition, end) = file.State == ControlState.ShutDown
-            ? await AroundShutdownAsync(file.Checkpoint, stop).ConfigureAwait(false)
-            : (Lsn.Unknown, Lsn.Unknown);
+        var (finalPosition, end) =
+            file.State == ControlState.ShutDown
+                ? await AroundShutdownAsync(file.Checkpoint, stop).ConfigureAwait(false)
+                : (Lsn.Unknown, Lsn.Unknown);
         return new(
             file.SystemIdentifier,
             file.State,
             file.Checkpoint,
             finalPosition,
-            new(ReadTimeline(values, "Min recovery ending loc's timeline"),
-                ReadLsn(values, "Minimum recovery ending location")),
+            new(
+                ReadTimeline(values, "Min recovery ending loc's timeline"),
+                ReadLsn(values, "Minimum recovery ending location")
+            ),
             end,
             ChecksumsOrHints: values.GetValueOrDefault("wal_log_hints setting") == "on"
-                || values.GetValueOrDefault("Data page checksum version", "0") != "0");
+                || values.GetValueOrDefault("Data page checksum version", "0") != "0"
+        );
     }
 
     internal static Dictionary<string, string> Parse(string output)
@@ -106,8 +120,12 @@ internal sealed class PgControlData(
         var here = await DumpAsync(checkpoint.Timeline, checkpoint.Lsn, 2, stop).ConfigureAwait(false);
         var end = here.Records.Count == 1 ? here.End : Lsn.Unknown;
         var finalPosition = checkpoint.Lsn;
-        if (here.Records is [var record, ..] && record.Position == checkpoint.Lsn && record.IsShutdownCheckpoint
-            && record.Previous.IsKnown)
+        if (
+            here.Records is [var record, ..]
+            && record.Position == checkpoint.Lsn
+            && record.IsShutdownCheckpoint
+            && record.Previous.IsKnown
+        )
         {
             var before = await DumpAsync(checkpoint.Timeline, record.Previous, 1, stop).ConfigureAwait(false);
             if (before.Records is [var previous, ..] && previous.Position == record.Previous && previous.IsSwitch)
@@ -124,11 +142,16 @@ internal sealed class PgControlData(
         var command = new Command(
             configuration().Tool("pg_waldump"),
             [
-                "--path", Path.Combine(dataDirectory, "pg_wal"),
-                "--timeline", timeline.Value.ToString(CultureInfo.InvariantCulture),
-                "--start", start.ToString(),
-                "--limit", limit.ToString(CultureInfo.InvariantCulture),
-            ]);
+                "--path",
+                Path.Combine(dataDirectory, "pg_wal"),
+                "--timeline",
+                timeline.Value.ToString(CultureInfo.InvariantCulture),
+                "--start",
+                start.ToString(),
+                "--limit",
+                limit.ToString(CultureInfo.InvariantCulture),
+            ]
+        );
         var result = await runner.RunAsync(command, Timeout, stop).ConfigureAwait(false);
         return WalDump.Parse(result.Output, result.Error);
     }
@@ -137,8 +160,7 @@ internal sealed class PgControlData(
         Lsn.TryParse(values.GetValueOrDefault(name), out var lsn) ? lsn : Lsn.Unknown;
 
     private static Timeline ReadTimeline(IReadOnlyDictionary<string, string> values, string name) =>
-        uint.TryParse(
-            values.GetValueOrDefault(name), NumberStyles.None, CultureInfo.InvariantCulture, out var timeline)
+        uint.TryParse(values.GetValueOrDefault(name), NumberStyles.None, CultureInfo.InvariantCulture, out var timeline)
             ? new(timeline)
             : default;
 }
@@ -165,9 +187,11 @@ internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
         var records = new List<WalRecord>();
         foreach (var line in output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (Between(line, "rmgr: ", " ") is { } manager
+            if (
+                Between(line, "rmgr: ", " ") is { } manager
                 && Lsn.TryParse(Between(line, " lsn: ", ","), out var position)
-                && Lsn.TryParse(Between(line, " prev ", ","), out var previous))
+                && Lsn.TryParse(Between(line, " prev ", ","), out var previous)
+            )
             {
                 var at = line.IndexOf(" desc: ", StringComparison.Ordinal);
                 records.Add(new(manager, position, previous, at < 0 ? "" : line[(at + 7)..].Trim()));

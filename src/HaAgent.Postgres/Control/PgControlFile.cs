@@ -67,7 +67,8 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
         return new(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes).ToString(CultureInfo.InvariantCulture),
             (ControlState)state,
-            new(timeline, new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]))));
+            new(timeline, new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..])))
+        );
     }
 
     private static bool HasValidChecksum(ReadOnlySpan<byte> bytes)

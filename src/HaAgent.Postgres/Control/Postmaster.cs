@@ -24,7 +24,11 @@ internal sealed class Postmaster : IDisposable
     /// been asked.</param>
     public Postmaster(string dataDirectory, KernelEvents events, TimeProvider clock)
     {
-        _directories = new HashSet<string> { Path.TrimEndingDirectorySeparator(dataDirectory), DataDirectoryKey.Resolve(dataDirectory) };
+        _directories = new HashSet<string>
+        {
+            Path.TrimEndingDirectorySeparator(dataDirectory),
+            DataDirectoryKey.Resolve(dataDirectory),
+        };
         _events = events;
         _clock = clock;
         _state = new(new ServerProcess.None(Instant.Now(clock)), null, Task.CompletedTask);
@@ -149,9 +153,15 @@ internal sealed class Postmaster : IDisposable
         _state.Process is ServerProcess.Running running ? ProcScan.ChildTitles(running.Pid) : [];
 
     /// <summary>The postmaster's processes; none when there is no postmaster.</summary>
-    public List<ProcEntry> Children() => _state.Process is ServerProcess.Running running
-        ? [.. ProcScan.ChildrenOf(running.Pid).Select(pid => new ProcEntry(pid, running.Pid, ProcScan.TitleOf(pid)))]
-        : [];
+    public List<ProcEntry> Children() =>
+        _state.Process is ServerProcess.Running running
+            ?
+            [
+                .. ProcScan
+                    .ChildrenOf(running.Pid)
+                    .Select(pid => new ProcEntry(pid, running.Pid, ProcScan.TitleOf(pid))),
+            ]
+            : [];
 
     public void Dispose()
     {
@@ -219,8 +229,11 @@ internal sealed class Postmaster : IDisposable
         }
 
         return singleUser
-            || (startedAt is { } written && ProcScan.StartTime(pid) is { } started
-                && Math.Abs(started - written) <= Tolerance)
+            || (
+                startedAt is { } written
+                && ProcScan.StartTime(pid) is { } started
+                && Math.Abs(started - written) <= Tolerance
+            )
             || ProcScan.PostmasterOf(Members())?.Pid == pid;
     }
 
@@ -242,8 +255,11 @@ internal sealed class Postmaster : IDisposable
 
         // Register only now: the process may have ended already, and then this runs at once.
         held.Exited.ContinueWith(
-            _ => EndAsync(held, ended), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
-                TaskScheduler.Default);
+            _ => EndAsync(held, ended),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default
+        );
         return true;
     }
 
@@ -284,8 +300,8 @@ internal sealed class Postmaster : IDisposable
     /// <returns>How many there were.</returns>
     private int EndOrphans()
     {
-        var orphans = Members().FindAll(member =>
-            !IsMember(member.ParentPid) && (member.IsChild || ProcScan.IsFork(member.Pid)));
+        var orphans = Members()
+            .FindAll(member => !IsMember(member.ParentPid) && (member.IsChild || ProcScan.IsFork(member.Pid)));
         orphans.ForEach(End);
         return orphans.Count;
     }

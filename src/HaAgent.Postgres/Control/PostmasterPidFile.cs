@@ -12,8 +12,14 @@ namespace HaAgent.Postgres.Control;
 /// <param name="SocketDirectory">The first one; empty when there is none or not written yet.</param>
 /// <param name="ListenAddress">The first one; <c>*</c> for all; empty when none or not written yet.</param>
 internal sealed record PostmasterPidFile(
-    int Pid, bool IsSingleUser, long StartedAt, int Port, string SocketDirectory, string ListenAddress,
-        PostmasterStatus Status)
+    int Pid,
+    bool IsSingleUser,
+    long StartedAt,
+    int Port,
+    string SocketDirectory,
+    string ListenAddress,
+    PostmasterStatus Status
+)
 {
     public const string Name = "postmaster.pid";
 
@@ -40,8 +46,10 @@ internal sealed record PostmasterPidFile(
 
     internal static PostmasterPidFile? TryParse(string[] lines)
     {
-        if (!int.TryParse(Line(0), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var pid)
-            || pid is 0 or int.MinValue)
+        if (
+            !int.TryParse(Line(0), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var pid)
+            || pid is 0 or int.MinValue
+        )
         {
             return null;
         }

@@ -59,7 +59,12 @@ internal static partial class ProcScan
         // A new process that has not set its title yet still looks like its parent. So the postmaster is the one whose parent is not a member.
         foreach (var member in members)
         {
-            if (!member.IsChild && !member.IsSingleUser && !members.Exists(other => other.Pid == member.ParentPid) && !IsFork(member.Pid))
+            if (
+                !member.IsChild
+                && !member.IsSingleUser
+                && !members.Exists(other => other.Pid == member.ParentPid)
+                && !IsFork(member.Pid)
+            )
             {
                 return member;
             }
@@ -69,7 +74,8 @@ internal static partial class ProcScan
     }
 
     /// <summary>Where the servers on this host work, as far as this user may know.</summary>
-    public static List<string> DataDirectories() => [.. Pids().Where(IsPostgres).Select(WorkingDirectory).OfType<string>().Distinct()];
+    public static List<string> DataDirectories() =>
+        [.. Pids().Where(IsPostgres).Select(WorkingDirectory).OfType<string>().Distinct()];
 
     /// <summary>The children of a process, by a look at all processes.</summary>
     public static List<int> ChildrenOf(int parent) => [.. Pids().Where(pid => ParentOf(pid) == parent)];
@@ -78,12 +84,15 @@ internal static partial class ProcScan
     public static List<string> ChildTitles(int pid)
     {
         var titles = new List<string>();
-        var line =
-            Encoding.ASCII.GetString(ReadSmall(pid, $"task/{pid.ToString(CultureInfo.InvariantCulture)}/children"));
+        var line = Encoding.ASCII.GetString(
+            ReadSmall(pid, $"task/{pid.ToString(CultureInfo.InvariantCulture)}/children")
+        );
         foreach (var word in line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
-            if (int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var child)
-                && TitleOf(child) is { Length: > 0 } title)
+            if (
+                int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var child)
+                && TitleOf(child) is { Length: > 0 } title
+            )
             {
                 titles.Add(title);
             }
@@ -100,15 +109,20 @@ internal static partial class ProcScan
         // Field 22, after the last ')' because the name in parentheses may hold anything. In clock ticks since boot.
         const double TicksPerSecond = 100; // USER_HZ, fixed for user space on every Linux architecture in use
         var fields = StatFields(pid);
-        if (fields.Length < 20 || !double.TryParse(fields[19], NumberStyles.None, CultureInfo.InvariantCulture, out var ticks))
+        if (
+            fields.Length < 20
+            || !double.TryParse(fields[19], NumberStyles.None, CultureInfo.InvariantCulture, out var ticks)
+        )
         {
             return null;
         }
 
         foreach (var line in File.ReadLines("/proc/stat"))
         {
-            if (line.StartsWith("btime ", StringComparison.Ordinal)
-                && double.TryParse(line.AsSpan(6), NumberStyles.None, CultureInfo.InvariantCulture, out var boot))
+            if (
+                line.StartsWith("btime ", StringComparison.Ordinal)
+                && double.TryParse(line.AsSpan(6), NumberStyles.None, CultureInfo.InvariantCulture, out var boot)
+            )
             {
                 return boot + (ticks / TicksPerSecond);
             }
@@ -122,7 +136,8 @@ internal static partial class ProcScan
     {
         const int ForkedOnly = 0x40; // PF_FORKNOEXEC, in field 9
         return StatFields(pid) is { Length: > 6 } fields
-            && long.TryParse(fields[6], NumberStyles.None, CultureInfo.InvariantCulture, out var flags) && (flags & ForkedOnly) != 0;
+            && long.TryParse(fields[6], NumberStyles.None, CultureInfo.InvariantCulture, out var flags)
+            && (flags & ForkedOnly) != 0;
     }
 
     /// <summary>What the process has read from files so far; 0 when that cannot be told.</summary>
@@ -130,10 +145,16 @@ internal static partial class ProcScan
     {
         const string Field = "rchar: "; // proc(5), the first line of /proc/PID/io
         var text = Encoding.ASCII.GetString(ReadSmall(pid, "io"));
-        return text.StartsWith(Field, StringComparison.Ordinal)
-            && long.TryParse(text.AsSpan(Field.Length, text.IndexOf('\n', StringComparison.Ordinal) - Field.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var bytes)
-                ? bytes
-                : 0;
+        return
+            text.StartsWith(Field, StringComparison.Ordinal)
+            && long.TryParse(
+                text.AsSpan(Field.Length, text.IndexOf('\n', StringComparison.Ordinal) - Field.Length),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var bytes
+            )
+            ? bytes
+            : 0;
     }
 
     public static string TitleOf(int pid) => TitleFrom(ReadSmall(pid, "cmdline"));
@@ -170,7 +191,8 @@ internal static partial class ProcScan
             : 0;
 
     /// <summary>In clock ticks, with that of its children that have ended: fields 14 to 17 in proc(5). 0 when it is gone.</summary>
-    public static long ProcessorTicks(int pid) => StatFields(pid).Skip(11).Take(4).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+    public static long ProcessorTicks(int pid) =>
+        StatFields(pid).Skip(11).Take(4).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
 
     private static string[] StatFields(int pid)
     {
@@ -183,8 +205,9 @@ internal static partial class ProcScan
     {
         foreach (var path in Directory.EnumerateDirectories("/proc"))
         {
-            if (int.TryParse(
-                path.AsSpan("/proc/".Length), NumberStyles.None, CultureInfo.InvariantCulture, out var pid))
+            if (
+                int.TryParse(path.AsSpan("/proc/".Length), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+            )
             {
                 yield return pid;
             }

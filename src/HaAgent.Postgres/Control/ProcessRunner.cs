@@ -87,12 +87,18 @@ internal sealed class ProcessRunner(TimeProvider clock)
         {
             process.Kill(entireProcessTree: true);
             stop.ThrowIfCancellationRequested();
-            return new(null, await WithinAsync(output).ConfigureAwait(false),
-                $"{command.Name} did not end within {timeout.TotalSeconds:0} s");
+            return new(
+                null,
+                await WithinAsync(output).ConfigureAwait(false),
+                $"{command.Name} did not end within {timeout.TotalSeconds:0} s"
+            );
         }
 
-        return new(process.ExitCode, await WithinAsync(output).ConfigureAwait(false),
-            await WithinAsync(error).ConfigureAwait(false));
+        return new(
+            process.ExitCode,
+            await WithinAsync(output).ConfigureAwait(false),
+            await WithinAsync(error).ConfigureAwait(false)
+        );
     }
 
     private static ProcessStartInfo StartInfo(Command command)

@@ -27,7 +27,10 @@ internal static class SocketLocks
     public static void Prepare(string? list, int port, PostgresOptions options)
     {
         var real = UnixFile.Canonical(options.DataDirectory) ?? options.DataDirectory;
-        if (PostmasterPidFile.TryRead(real) is { } running && ProcScan.IsMember(running.Pid, [options.DataDirectory, real]))
+        if (
+            PostmasterPidFile.TryRead(real) is { } running
+            && ProcScan.IsMember(running.Pid, [options.DataDirectory, real])
+        )
         {
             return; // somebody has just started a server by hand, and the files belong to it
         }
@@ -42,7 +45,11 @@ internal static class SocketLocks
             }
 
             var path = Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{port}{Suffix}"));
-            if (!item.StartsWith('@') && UnixFile.IsReadable(path) && IsStale(File.ReadAllLines(path), [options.DataDirectory, real]))
+            if (
+                !item.StartsWith('@')
+                && UnixFile.IsReadable(path)
+                && IsStale(File.ReadAllLines(path), [options.DataDirectory, real])
+            )
             {
                 File.Delete(path);
             }
@@ -53,8 +60,10 @@ internal static class SocketLocks
     /// <param name="own">Names of a data directory that has no server now.</param>
     private static bool IsStale(string[] lines, string[] own)
     {
-        if (lines.Length < 2
-            || !int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var signed))
+        if (
+            lines.Length < 2
+            || !int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var signed)
+        )
         {
             return false;
         }

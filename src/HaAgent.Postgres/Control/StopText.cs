@@ -12,7 +12,12 @@ internal static class StopText
     /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
     /// <param name="state">What the control file says; null: nothing that can be read.</param>
     /// <param name="toArchive">WAL files that wait for the archiver.</param>
-    public static string Of(IReadOnlyCollection<string> titles, string clusterName, ControlState? state, int toArchive = 0)
+    public static string Of(
+        IReadOnlyCollection<string> titles,
+        string clusterName,
+        ControlState? state,
+        int toArchive = 0
+    )
     {
         var clients = titles.Count(title => BackendTitle.IsClient(title, clusterName));
         if (clients > 0)
@@ -26,7 +31,10 @@ internal static class StopText
         }
 
         // Since PostgreSQL 18 the checkpointer ends last, and before that after its checkpoint.
-        if (state is ControlState.ShutDown || !titles.Any(title => title.Contains("checkpointer", StringComparison.Ordinal)))
+        if (
+            state is ControlState.ShutDown
+            || !titles.Any(title => title.Contains("checkpointer", StringComparison.Ordinal))
+        )
         {
             return Together("its last processes to end", ": ", [.. From(titles, Archiver), .. From(titles, WalSender)])
                 + (toArchive > 0 ? $"; WAL files still to be archived: {toArchive}" : "");
@@ -36,7 +44,11 @@ internal static class StopText
     }
 
     private static List<string> From(IReadOnlyCollection<string> titles, string word) =>
-        [.. titles.Select(title => title.IndexOf(word, StringComparison.Ordinal) is >= 0 and var at ? title[at..] : null).OfType<string>()];
+        [
+            .. titles
+                .Select(title => title.IndexOf(word, StringComparison.Ordinal) is >= 0 and var at ? title[at..] : null)
+                .OfType<string>(),
+        ];
 
     private static string Together(string text, string before, List<string> processes) =>
         processes.Count > 0 ? $"{text}{before}{string.Join(", ", processes)}" : text;

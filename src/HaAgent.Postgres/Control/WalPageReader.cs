@@ -14,7 +14,13 @@ namespace HaAgent.Postgres.Control;
 /// <param name="Size">The value of <c>wal_segment_size</c>, in bytes.</param>
 /// <param name="Magic">The value of <c>xlp_magic</c>, which depends on the PostgreSQL version.</param>
 internal sealed record WalPageReader(
-    string Folder, Timeline Timeline, ulong Start, uint Size, uint PageSize, ushort Magic)
+    string Folder,
+    Timeline Timeline,
+    ulong Start,
+    uint Size,
+    uint PageSize,
+    ushort Magic
+)
 {
     private const int NameLength = 24;
     private const uint SmallestSegment = 1 << 20;
@@ -22,12 +28,14 @@ internal sealed record WalPageReader(
     private const uint LargestPage = 1 << 16;
 
     /// <summary>Finds the last used segment of the highest timeline; null if there is none.</summary>
-    public static WalPageReader? FindLast(string folder, string systemIdentifier) => Directory.EnumerateFiles(folder)
-        .Select(path => Path.GetFileName(path))
-        .Where(name => name.Length == NameLength && name.All(char.IsAsciiHexDigitUpper))
-        .OrderDescending(StringComparer.Ordinal)
-        .Select(name => TryOpen(folder, name, systemIdentifier))
-        .FirstOrDefault(segment => segment is not null);
+    public static WalPageReader? FindLast(string folder, string systemIdentifier) =>
+        Directory
+            .EnumerateFiles(folder)
+            .Select(path => Path.GetFileName(path))
+            .Where(name => name.Length == NameLength && name.All(char.IsAsciiHexDigitUpper))
+            .OrderDescending(StringComparer.Ordinal)
+            .Select(name => TryOpen(folder, name, systemIdentifier))
+            .FirstOrDefault(segment => segment is not null);
 
     /// <summary>Finds the last written page by binary search, because pages are written in order.</summary>
     public WalPage? FindLastPage()
@@ -54,7 +62,9 @@ internal sealed record WalPageReader(
     public WalPage? ReadPage(ulong lsn)
     {
         var name = string.Create(
-            CultureInfo.InvariantCulture, $"{Timeline.Value:X8}{lsn >> 32:X8}{(uint)lsn / Size:X8}");
+            CultureInfo.InvariantCulture,
+            $"{Timeline.Value:X8}{lsn >> 32:X8}{(uint)lsn / Size:X8}"
+        );
         if (Read(Path.Combine(Folder, name), (long)(lsn % Size), (int)PageSize) is not { } bytes)
         {
             return null;

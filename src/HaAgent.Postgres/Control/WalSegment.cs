@@ -23,13 +23,14 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
     /// <summary>Lists the segments of a directory by timeline and LSN.</summary>
     /// <exception cref="IOException">The directory or a segment cannot be read.</exception>
     public static List<WalSegment> List(string walDirectory) =>
-    [
-        .. Directory.EnumerateFiles(walDirectory)
-            .Order(StringComparer.Ordinal)
-            .Select(TryRead)
-            .OfType<WalSegment>()
-            .DistinctBy(segment => segment.Name),
-    ];
+        [
+            .. Directory
+                .EnumerateFiles(walDirectory)
+                .Order(StringComparer.Ordinal)
+                .Select(TryRead)
+                .OfType<WalSegment>()
+                .DistinctBy(segment => segment.Name),
+        ];
 
     /// <summary>Whether <paramref name="directory"/> has a file with this name and content.</summary>
     public bool HasCopyIn(string directory)
@@ -71,7 +72,8 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
             var size = RandomAccess.GetLength(file);
             var start = ((ulong)Hex(name, 8) << 32) + (Hex(name, 16) * (ulong)size);
             Span<byte> address = stackalloc byte[sizeof(ulong)];
-            var isInUse = RandomAccess.Read(file, address, PageAddressOffset) == address.Length
+            var isInUse =
+                RandomAccess.Read(file, address, PageAddressOffset) == address.Length
                 && BinaryPrimitives.ReadUInt64LittleEndian(address) == start;
             return isInUse ? new(path, new(Hex(name, 0)), new(start), size) : null;
         }

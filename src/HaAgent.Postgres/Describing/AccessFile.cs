@@ -5,7 +5,15 @@ namespace HaAgent.Postgres.Describing;
 /// <summary>The rules of a running server's <c>pg_hba.conf</c> and <c>pg_ident.conf</c>, without comments.</summary>
 internal static class AccessFile
 {
-    private static readonly string[] Connections = ["local", "host", "hostssl", "hostnossl", "hostgssenc", "hostnogssenc"];
+    private static readonly string[] Connections =
+    [
+        "local",
+        "host",
+        "hostssl",
+        "hostnossl",
+        "hostgssenc",
+        "hostnogssenc",
+    ];
     private static readonly string[] Includes = ["include", "include_if_exists", "include_dir"];
 
     /// <exception cref="ConfigurationException">The file cannot be read.</exception>
@@ -28,8 +36,14 @@ internal static class AccessFile
         }
 
         // A backslash at the end of a line joins it with the next one.
-        return [.. text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace("\\\n", " ", StringComparison.Ordinal)
-            .Split('\n').Select(line => line.Trim()).Where(line => line is [not '#', ..])];
+        return
+        [
+            .. text.Replace("\r\n", "\n", StringComparison.Ordinal)
+                .Replace("\\\n", " ", StringComparison.Ordinal)
+                .Split('\n')
+                .Select(line => line.Trim())
+                .Where(line => line is [not '#', ..]),
+        ];
     }
 
     private static bool IsOneOf(string rule, string[] words) => words.Contains(rule.Split(' ', '\t')[0]);

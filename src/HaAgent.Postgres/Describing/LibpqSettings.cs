@@ -7,10 +7,21 @@ public static class LibpqSettings
 {
     private static readonly (string Key, string Variable)[] Known =
     [
-        ("host", "PGHOST"), ("port", "PGPORT"), ("dbname", "PGDATABASE"), ("user", "PGUSER"), ("password", "PGPASSWORD"),
-        ("sslmode", "PGSSLMODE"), ("sslcert", "PGSSLCERT"), ("sslkey", "PGSSLKEY"), ("sslpassword", "PGSSLPASSWORD"),
-        ("sslrootcert", "PGSSLROOTCERT"), ("sslcrl", "PGSSLCRL"), ("sslcrldir", "PGSSLCRLDIR"), ("gssencmode", "PGGSSENCMODE"),
-        ("channel_binding", "PGCHANNELBINDING"), ("sslnegotiation", "PGSSLNEGOTIATION"),
+        ("host", "PGHOST"),
+        ("port", "PGPORT"),
+        ("dbname", "PGDATABASE"),
+        ("user", "PGUSER"),
+        ("password", "PGPASSWORD"),
+        ("sslmode", "PGSSLMODE"),
+        ("sslcert", "PGSSLCERT"),
+        ("sslkey", "PGSSLKEY"),
+        ("sslpassword", "PGSSLPASSWORD"),
+        ("sslrootcert", "PGSSLROOTCERT"),
+        ("sslcrl", "PGSSLCRL"),
+        ("sslcrldir", "PGSSLCRLDIR"),
+        ("gssencmode", "PGGSSENCMODE"),
+        ("channel_binding", "PGCHANNELBINDING"),
+        ("sslnegotiation", "PGSSLNEGOTIATION"),
     ];
 
     /// <param name="dsn"><c>key=value …</c> or <c>postgresql://user@host:port/dbname?key=value</c>; null: the environment alone.</param>
@@ -18,12 +29,19 @@ public static class LibpqSettings
     public static Dictionary<string, string>? Read(string? dsn, IReadOnlyDictionary<string, string> environment)
     {
         ArgumentNullException.ThrowIfNull(environment);
-        var settings = dsn is null ? []
-            : dsn.StartsWith("postgres://", StringComparison.Ordinal) || dsn.StartsWith("postgresql://", StringComparison.Ordinal) ? FromUrl(dsn)
+        var settings =
+            dsn is null ? []
+            : dsn.StartsWith("postgres://", StringComparison.Ordinal)
+            || dsn.StartsWith("postgresql://", StringComparison.Ordinal)
+                ? FromUrl(dsn)
             : FromWords(dsn);
         foreach (var (key, variable) in Known)
         {
-            if (settings is not null && !settings.ContainsKey(key) && environment.GetValueOrDefault(variable) is { Length: > 0 } value)
+            if (
+                settings is not null
+                && !settings.ContainsKey(key)
+                && environment.GetValueOrDefault(variable) is { Length: > 0 } value
+            )
             {
                 settings[key] = value;
             }

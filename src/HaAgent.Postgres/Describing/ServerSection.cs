@@ -10,8 +10,18 @@ public static class ServerSection
     /// <summary>Commands, which may hold secrets, and paths of this machine. They never go into the store, which everybody may read.</summary>
     private static readonly HashSet<string> Local = new(StringComparer.OrdinalIgnoreCase)
     {
-        "archive_command", "restore_command", "archive_cleanup_command", "recovery_end_command", "ssl_passphrase_command", "external_pid_file",
-        "unix_socket_directories", "ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file", "ssl_crl_dir",
+        "archive_command",
+        "restore_command",
+        "archive_cleanup_command",
+        "recovery_end_command",
+        "ssl_passphrase_command",
+        "external_pid_file",
+        "unix_socket_directories",
+        "ssl_cert_file",
+        "ssl_key_file",
+        "ssl_ca_file",
+        "ssl_crl_file",
+        "ssl_crl_dir",
     };
 
     /// <summary>Settings of extensions have a dot in the name. Any of them may be a secret, such as a key or a salt.</summary>
@@ -22,8 +32,16 @@ public static class ServerSection
     /// </summary>
     private static readonly HashSet<string> Elsewhere = new(StringComparer.OrdinalIgnoreCase)
     {
-        "data_directory", "config_file", "hba_file", "ident_file", "listen_addresses", "port", "cluster_name", "primary_conninfo",
-        "primary_slot_name", "promote_trigger_file",
+        "data_directory",
+        "config_file",
+        "hba_file",
+        "ident_file",
+        "listen_addresses",
+        "port",
+        "cluster_name",
+        "primary_conninfo",
+        "primary_slot_name",
+        "promote_trigger_file",
     };
 
     /// <summary>The settings of a new cluster, when there is no server to read them from.</summary>
@@ -47,8 +65,12 @@ public static class ServerSection
         ArgumentNullException.ThrowIfNull(postgresql);
         ArgumentNullException.ThrowIfNull(shared);
         var settings = server.Settings;
-        var addresses = string.Join(',', settings["listen_addresses"].Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(address => address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address));
+        var addresses = string.Join(
+            ',',
+            settings["listen_addresses"]
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Select(address => address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address)
+        );
         postgresql["listen"] = $"{(addresses.Length == 0 ? "localhost" : addresses)}:{settings["port"]}";
         postgresql["data_dir"] = server.DataDirectory;
         postgresql["bin_dir"] = server.BinDirectory;
@@ -59,8 +81,13 @@ public static class ServerSection
             postgresql["parameters"] = own;
         }
 
-        shared["parameters"] = Parameters(settings.Where(setting => !IsLocal(setting.Key) && !Elsewhere.Contains(setting.Key)
-            && (!ControlledParameters.IsControlled(setting.Key) || IsAccepted(setting.Key, setting.Value))));
+        shared["parameters"] = Parameters(
+            settings.Where(setting =>
+                !IsLocal(setting.Key)
+                && !Elsewhere.Contains(setting.Key)
+                && (!ControlledParameters.IsControlled(setting.Key) || IsAccepted(setting.Key, setting.Value))
+            )
+        );
     }
 
     /// <summary>Rules in a file that the agent would write are copied into the configuration. A file in another place is not changed.</summary>
@@ -112,7 +139,7 @@ public static class ServerSection
 
     private static JsonValue Scalar(string value) =>
         long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-            && number.ToString(CultureInfo.InvariantCulture) == value
+        && number.ToString(CultureInfo.InvariantCulture) == value
             ? JsonValue.Create(number)
             : JsonValue.Create(value);
 }

@@ -28,7 +28,8 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
     {
         var local = Ranges(timeline, history);
         var leader = Ranges(facts.LeaderTimeline, facts.LeaderHistory);
-        var common = local.Zip(leader)
+        var common = local
+            .Zip(leader)
             .TakeWhile(pair => pair.First.Timeline == pair.Second.Timeline && pair.First.Start == pair.Second.Start)
             .Count();
 

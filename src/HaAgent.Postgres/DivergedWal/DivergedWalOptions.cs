@@ -30,7 +30,10 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
         if (node is not JsonObject section)
         {
             throw new ConfigurationException(
-                Section, TextualForm.Of(node), "must be a section with dir, max_size, max_age or required.");
+                Section,
+                TextualForm.Of(node),
+                "must be a section with dir, max_size, max_age or required."
+            );
         }
 
         if (section.Select(setting => setting.Key).Except(Keys).FirstOrDefault() is { } unknown)
@@ -39,7 +42,11 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
         }
 
         var options = new DivergedWalOptions(
-            ReadDirectory(section, dataDirectory), ReadMaxSize(section), ReadMaxAge(section), ReadRequired(section));
+            ReadDirectory(section, dataDirectory),
+            ReadMaxSize(section),
+            ReadMaxAge(section),
+            ReadRequired(section)
+        );
         return options is { IsRequired: true, MaxSize: 0 }
             ? throw Invalid(section, "required", "contradicts max_size: 0, which disables saving. Remove one of them.")
             : options;
@@ -91,7 +98,8 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
             : throw Invalid(section, "max_age", "must be from 1min to 24855d (units: s, min, h, d), for example 14d.");
     }
 
-    private static bool ReadRequired(JsonObject section) => section["required"] is not null
+    private static bool ReadRequired(JsonObject section) =>
+        section["required"] is not null
         && (ValueParsers.Bool(section["required"]) ?? throw Invalid(section, "required", "must be on or off."));
 
     private static ConfigurationException Invalid(JsonObject section, string key, string remedy) =>

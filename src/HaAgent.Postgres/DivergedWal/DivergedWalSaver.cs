@@ -101,7 +101,11 @@ internal sealed class DivergedWalSaver : IDisposable
     }
 
     private async Task<string?> SaveSegmentsAsync(
-        DivergedWalStore store, DivergedBranch branch, List<WalSegment> segments, CancellationToken stop)
+        DivergedWalStore store,
+        DivergedBranch branch,
+        List<WalSegment> segments,
+        CancellationToken stop
+    )
     {
         store.Prune(Options, _context.Clock.GetUtcNow(), _context.Log);
         var segmentSize = segments[0].Size;
@@ -151,10 +155,15 @@ internal sealed class DivergedWalSaver : IDisposable
     }
 
     private async Task WriteAsync(
-        DivergedWalStore store, DivergedBranch branch, List<WalSegment> segments, CancellationToken stop)
+        DivergedWalStore store,
+        DivergedBranch branch,
+        List<WalSegment> segments,
+        CancellationToken stop
+    )
     {
         var (staging, final) = store.Begin(branch.Key, _context.Clock.GetUtcNow());
-        var histories = new DirectoryInfo(WalDirectory).GetFiles("*.history")
+        var histories = new DirectoryInfo(WalDirectory)
+            .GetFiles("*.history")
             .Select(file => (file.FullName, file.Name));
         foreach (var (source, name) in segments.Select(segment => (segment.FilePath, segment.Name)).Concat(histories))
         {

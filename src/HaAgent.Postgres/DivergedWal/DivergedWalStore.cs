@@ -10,7 +10,8 @@ namespace HaAgent.Postgres.DivergedWal;
 /// <remarks>Methods throw <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</remarks>
 internal sealed partial class DivergedWalStore(string root)
 {
-    public const string NoLocation = "neither the parent of the data directory nor the home directory is a writable "
+    public const string NoLocation =
+        "neither the parent of the data directory nor the home directory is a writable "
         + "location for diverged WAL. Set haagent.diverged_wal.dir";
 
     private const string IncompleteSuffix = ".incomplete";
@@ -50,12 +51,15 @@ internal sealed partial class DivergedWalStore(string root)
     public static async Task CopyAsync(string source, string target, CancellationToken stop)
     {
         using var input = File.OpenRead(source);
-        using var output = new FileStream(target, new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        });
+        using var output = new FileStream(
+            target,
+            new FileStreamOptions
+            {
+                Mode = FileMode.CreateNew,
+                Access = FileAccess.Write,
+                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            }
+        );
         await input.CopyToAsync(output, stop).ConfigureAwait(false);
         FlushToDisk(output);
     }
@@ -124,9 +128,13 @@ internal sealed partial class DivergedWalStore(string root)
             return [];
         }
 
-        return [.. new DirectoryInfo(root).EnumerateDirectories()
-            .Where(entry => entry.LinkTarget is null && SaveName().IsMatch(entry.Name))
-            .OrderByDescending(entry => entry.LastWriteTimeUtc)];
+        return
+        [
+            .. new DirectoryInfo(root)
+                .EnumerateDirectories()
+                .Where(entry => entry.LinkTarget is null && SaveName().IsMatch(entry.Name))
+                .OrderByDescending(entry => entry.LastWriteTimeUtc),
+        ];
     }
 
     [GeneratedRegex(@"^\d{8}T\d{6}\.\d{3}Z_tl\d+_([0-9A-F]+-[0-9A-F]+|unknown)(\.incomplete)?$")]

@@ -53,17 +53,24 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
         var record = await RunAsync(directory, range with { Start = last }, "--limit=1", stop).ConfigureAwait(false);
         var total = TotalLength().Match(record.Output).Groups["bytes"].Value;
         return ulong.TryParse(total, CultureInfo.InvariantCulture, out var length)
-            ? range with { End = EndOfRecord(last, length, segmentSize) }
+            ? range with
+            {
+                End = EndOfRecord(last, length, segmentSize),
+            }
             : range;
     }
 
     private static string[] Arguments(string directory, WalRange range) =>
-    [
-        "--path", directory,
-        "--timeline", range.Timeline.ToString(),
-        "--start", range.Start.ToString(),
-        "--end", range.End.ToString(),
-    ];
+        [
+            "--path",
+            directory,
+            "--timeline",
+            range.Timeline.ToString(),
+            "--start",
+            range.Start.ToString(),
+            "--end",
+            range.End.ToString(),
+        ];
 
     private Task<ProcessResult> RunAsync(string directory, WalRange range, string option, CancellationToken stop) =>
         runner.RunAsync(new Command(waldump, [.. Arguments(directory, range), option]), Timeout, stop);

@@ -19,9 +19,17 @@ internal sealed class ArchiveRecovery(ServerContext context)
 
     /// <param name="recovery">The recovery settings.</param>
     /// <returns>What failed; null: the server has ended recovery, and is down.</returns>
-    public async Task<string?> RunAsync(FilePlan plan, SortedDictionary<string, string> recovery, CancellationToken stop)
+    public async Task<string?> RunAsync(
+        FilePlan plan,
+        SortedDictionary<string, string> recovery,
+        CancellationToken stop
+    )
     {
-        SocketLocks.Prepare(plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter), context.Options.Port, context.Options);
+        SocketLocks.Prepare(
+            plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter),
+            context.Options.Port,
+            context.Options
+        );
         var signal = Path.Combine(context.DataDirectory, "recovery.signal");
         AtomicFile.Write(signal, "", AtomicFile.ModeFor(signal, context.DataDirectory));
         var environment = context.EnvironmentForServer();
@@ -29,9 +37,14 @@ internal sealed class ArchiveRecovery(ServerContext context)
         var command = new Command(
             plan.Configuration.Tool("postgres"),
             [
-                .. context.Files.CommandLine(plan), "--hot_standby=off", "--listen_addresses=", "--logging_collector=off", "--log_destination=stderr",
+                .. context.Files.CommandLine(plan),
+                "--hot_standby=off",
+                "--listen_addresses=",
+                "--logging_collector=off",
+                "--log_destination=stderr",
                 .. recovery.Select(setting => $"--{setting.Key}={setting.Value}"),
-            ])
+            ]
+        )
         {
             Environment = environment,
         };
@@ -75,7 +88,10 @@ internal sealed class ArchiveRecovery(ServerContext context)
             if (context.Now - saidAt >= SayAgain)
             {
                 saidAt = context.Now;
-                PgLog.RecoveryGoesOn(context.Log, (context.Board.Latest.Directory as DataDirectory.Initialized)?.Checkpoint.Lsn.ToString() ?? "?");
+                PgLog.RecoveryGoesOn(
+                    context.Log,
+                    (context.Board.Latest.Directory as DataDirectory.Initialized)?.Checkpoint.Lsn.ToString() ?? "?"
+                );
             }
 
             await Task.WhenAny(ended, Task.Delay(LookAgain, context.Clock)).ConfigureAwait(false);

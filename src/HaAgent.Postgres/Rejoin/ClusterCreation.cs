@@ -17,62 +17,74 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
         context.Options.BootstrapMethod is { } method ? custom.InitializeAsync(method, stop) : InitDbAsync(stop);
 
     private Task<StepResult> InitDbAsync(CancellationToken stop) => Steps.RunAsync(context, "initdb", async () =>
-    {
-        if ((context.Layout.ObjectionToCreation(context.Configuration) ?? removal.PrepareForCreation("initdb")) is { } obstacle)
         {
-            return obstacle;
-        }
+            if (
+                (context.Layout.ObjectionToCreation(context.Configuration) ?? removal.PrepareForCreation("initdb")) is
+                { } obstacle
+            )
+            {
+                return obstacle;
+            }
 
-        string? problem;
-        try
-        {
-            problem = await RunInitDbAsync(stop).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            removal.ClearUnfinished();
-            throw;
-        }
+            string? problem;
+            try
+            {
+                problem = await RunInitDbAsync(stop).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException)
+            {
+                removal.ClearUnfinished();
+                throw;
+            }
 
-        if (problem is not null)
-        {
-            removal.ClearUnfinished();
-            return problem;
-        }
+            if (problem is not null)
+            {
+                removal.ClearUnfinished();
+                return problem;
+            }
 
-        context.Copies.RestoreMissing(context.Configuration);
-        context.Files.AppendBootstrapHba(context.Configuration);
-        return null; // the marker stays until the users exist, because half a cluster must not look complete
-    });
+            context.Copies.RestoreMissing(context.Configuration);
+            context.Files.AppendBootstrapHba(context.Configuration);
+            return null; // the marker stays until the users exist, because half a cluster must not look complete
+        });
 
     public Task<StepResult> FinishInitializeAsync(CancellationToken stop) =>
         Steps.RunAsync(context, "creating users", async () =>
-    {
-        var options = context.Options;
-        await InSessionAsync(session =>
-            EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", passwordNeeded: true), stop)
-            .ConfigureAwait(false);
-        if (!options.PostBootstrap.IsEmpty && await RunScriptAsync(stop).ConfigureAwait(false) is { } problem)
         {
-            return problem;
-        }
-
-        await InSessionAsync(async session =>
-        {
-            await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", passwordNeeded: false)
+            var options = context.Options;
+            await InSessionAsync(
+                    session => EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", passwordNeeded: true),
+                    stop
+                )
                 .ConfigureAwait(false);
-            if (options.Rewind.Username is { } rewind && rewind != options.Superuser.Username)
+            if (!options.PostBootstrap.IsEmpty && await RunScriptAsync(stop).ConfigureAwait(false) is { } problem)
             {
-                await EnsureRoleAsync(session, options.Rewind, "LOGIN", passwordNeeded: false).ConfigureAwait(false);
-                foreach (var function in PostgresQueries.RewindGrants)
-                {
-                    await session.ExecuteAsync(PostgresQueries.GrantExecute(function, rewind)).ConfigureAwait(false);
-                }
+                return problem;
             }
-        }, stop).ConfigureAwait(false);
-        context.Marker.Remove();
-        return null;
-    });
+
+            await InSessionAsync(
+                    async session =>
+                    {
+                        await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", passwordNeeded: false)
+                            .ConfigureAwait(false);
+                        if (options.Rewind.Username is { } rewind && rewind != options.Superuser.Username)
+                        {
+                            await EnsureRoleAsync(session, options.Rewind, "LOGIN", passwordNeeded: false)
+                                .ConfigureAwait(false);
+                            foreach (var function in PostgresQueries.RewindGrants)
+                            {
+                                await session
+                                    .ExecuteAsync(PostgresQueries.GrantExecute(function, rewind))
+                                    .ConfigureAwait(false);
+                            }
+                        }
+                    },
+                    stop
+                )
+                .ConfigureAwait(false);
+            context.Marker.Remove();
+            return null;
+        });
 
     private async Task<string?> RunInitDbAsync(CancellationToken stop)
     {
@@ -120,8 +132,12 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
     {
         var options = context.Options;
         var rules = (context.Configuration.HbaLines(isPrimary: true) ?? []).Concat(options.BootstrapHba);
-        return options.Superuser.Password is not null && rules.Any(line => line.Contains("scram-sha-256", StringComparison.Ordinal))
-            && !options.InitDbArguments.Any(argument => argument.StartsWith("--auth=", StringComparison.Ordinal) || argument.StartsWith("--auth-host", StringComparison.Ordinal))
+        return options.Superuser.Password is not null
+            && rules.Any(line => line.Contains("scram-sha-256", StringComparison.Ordinal))
+            && !options.InitDbArguments.Any(argument =>
+                argument.StartsWith("--auth=", StringComparison.Ordinal)
+                || argument.StartsWith("--auth-host", StringComparison.Ordinal)
+            )
             && await context.Binary.AskAsync(stop).ConfigureAwait(false) is { } binary
             && !binary.Version.Has(PostgresCapability.ScramByDefault);
     }
@@ -129,13 +145,16 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
     private async Task<string?> RunScriptAsync(CancellationToken stop)
     {
         var options = context.Options;
-        var endpoint =
-            context.Connections.LocalAddress(
-                PostmasterPidFile.TryRead(context.DataDirectory), context.Configuration.UseUnixSocket);
+        var endpoint = context.Connections.LocalAddress(
+            PostmasterPidFile.TryRead(context.DataDirectory),
+            context.Configuration.UseUnixSocket
+        );
         var address = new UpstreamAddress(endpoint.Host, endpoint.Port, context.Configuration.Database);
         PassFile.Write(options.PassFile, address, options.Superuser);
         var (connection, environment) = ConnInfo.ForTool(
-            ConnInfo.To(address, options.Superuser, context.Configuration.Database, context.Binary.LastVersion), options.PassFile);
+            ConnInfo.To(address, options.Superuser, context.Configuration.Database, context.Binary.LastVersion),
+            options.PassFile
+        );
         environment["PGOPTIONS"] = "-c synchronous_commit=local -c statement_timeout=0";
         var command = new Command(options.PostBootstrap[0], [.. options.PostBootstrap.Skip(1), connection])
         {
@@ -161,7 +180,11 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
     }
 
     private static async Task EnsureRoleAsync(
-        SqlSession session, UserCredentials user, string attributes, bool passwordNeeded)
+        SqlSession session,
+        UserCredentials user,
+        string attributes,
+        bool passwordNeeded
+    )
     {
         if (user.Username is not { } name || (passwordNeeded && user.Password is null))
         {

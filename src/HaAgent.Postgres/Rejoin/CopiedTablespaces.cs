@@ -21,17 +21,26 @@ internal sealed partial class CopiedTablespaces(ServerContext context)
     {
         try
         {
-            var session = await SqlSession.OpenAsync(context.Connections.ForRewind(source), context.Clock, Within, stop).ConfigureAwait(false);
+            var session = await SqlSession
+                .OpenAsync(context.Connections.ForRewind(source), context.Clock, Within, stop)
+                .ConfigureAwait(false);
             await using (session.ConfigureAwait(false))
             {
                 var rows = await session.QueryAsync(PostgresQueries.Tablespaces).ConfigureAwait(false);
-                return [.. rows.Select(row => (string)row[1]!).Where(Path.IsPathRooted).Select(place => Mapped(context.Configuration.BaseBackupArguments, place))];
+                return
+                [
+                    .. rows.Select(row => (string)row[1]!)
+                        .Where(Path.IsPathRooted)
+                        .Select(place => Mapped(context.Configuration.BaseBackupArguments, place)),
+                ];
             }
         }
         catch (Exception e) when (e is not OperationCanceledException) // for example a certificate that cannot be read; the copy uses another user's
         {
-            context.Warn($"{source.Host} did not tell the user of postgresql.authentication.rewind its tablespaces "
-                + $"({(e is NpgsqlException refusal ? SqlErrors.Describe(refusal) : e.Message)}). If it has any and the copy is broken off, empty their folders here by hand");
+            context.Warn(
+                $"{source.Host} did not tell the user of postgresql.authentication.rewind its tablespaces "
+                    + $"({(e is NpgsqlException refusal ? SqlErrors.Describe(refusal) : e.Message)}). If it has any and the copy is broken off, empty their folders here by hand"
+            );
             return [];
         }
     }
@@ -50,7 +59,8 @@ internal sealed partial class CopiedTablespaces(ServerContext context)
         return location;
     }
 
-    private static string Plain(string path) => Path.TrimEndingDirectorySeparator(path.Replace(@"\=", "=", StringComparison.Ordinal));
+    private static string Plain(string path) =>
+        Path.TrimEndingDirectorySeparator(path.Replace(@"\=", "=", StringComparison.Ordinal));
 
     [GeneratedRegex(@"(?<!\\)=")]
     private static partial Regex Separator();

@@ -12,17 +12,23 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
 {
     private static readonly TimeSpan SayEvery = TimeSpan.FromMinutes(1);
 
-    private static readonly EnumerationOptions Everywhere = new() { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
+    private static readonly EnumerationOptions Everywhere = new()
+    {
+        RecurseSubdirectories = true,
+        AttributesToSkip = FileAttributes.ReparsePoint,
+    };
 
     /// <remarks>A base backup may wait for two spread checkpoints before its first byte, and some clusters give each of them an hour.</remarks>
     public CopyProgress(ServerContext context)
-        : this(context, TimeSpan.FromSeconds(30), TimeSpan.FromHours(3))
-    {
-    }
+        : this(context, TimeSpan.FromSeconds(30), TimeSpan.FromHours(3)) { }
 
     /// <param name="overOldFiles">The files of an older copy are there, so the size does not tell how far this one is.</param>
     /// <returns>What failed; null when done.</returns>
-    public async Task<string?> DuringAsync(Func<CancellationToken, Task<string?>> copy, bool overOldFiles, CancellationToken stop)
+    public async Task<string?> DuringAsync(
+        Func<CancellationToken, Task<string?>> copy,
+        bool overOldFiles,
+        CancellationToken stop
+    )
     {
         using var timer = new PeriodicTimer(every, context.Clock);
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -33,7 +39,10 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
         }
         catch (OperationCanceledException) when (enough.IsCancellationRequested && !stop.IsCancellationRequested)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"the program was ended, because it has done nothing for {patience.TotalMinutes:0} minutes");
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"the program was ended, because it has done nothing for {patience.TotalMinutes:0} minutes"
+            );
         }
         finally
         {
@@ -71,7 +80,12 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
     {
         if (idle >= 2 * SayEvery)
         {
-            PgLog.CopyStandsStill(context.Log, context.DataDirectory, (int)idle.TotalMinutes, (int)patience.TotalMinutes);
+            PgLog.CopyStandsStill(
+                context.Log,
+                context.DataDirectory,
+                (int)idle.TotalMinutes,
+                (int)patience.TotalMinutes
+            );
         }
         else if (copied is { } size)
         {
@@ -84,10 +98,16 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
     {
         try
         {
-            return new(new FileSystemEnumerable<long>(context.DataDirectory, (ref FileSystemEntry file) => file.Length, Everywhere)
-            {
-                ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory,
-            }.Sum());
+            return new(
+                new FileSystemEnumerable<long>(
+                    context.DataDirectory,
+                    (ref FileSystemEntry file) => file.Length,
+                    Everywhere
+                )
+                {
+                    ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory,
+                }.Sum()
+            );
         }
         catch (IOException)
         {

@@ -19,13 +19,23 @@ internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryR
     /// <returns>What failed; null: a whole data directory is there.</returns>
     /// <exception cref="OperationCanceledException">It was called off, and has ended.</exception>
     public async Task<string?> RunAsync(
-        string setting, string program, IEnumerable<string> arguments, Dictionary<string, string> environment, string systemIdentifier, CancellationToken stop)
+        string setting,
+        string program,
+        IEnumerable<string> arguments,
+        Dictionary<string, string> environment,
+        string systemIdentifier,
+        CancellationToken stop
+    )
     {
         environment[OrphanedTools.Mark] = context.DataDirectory;
         UnixFile.CreateFolders(context.DataDirectory); // pgBackRest does not restore into a directory that is missing
 
         // A shell looks for the program and executes it: on a dead mount that can take for ever, and here it would block every other start.
-        var command = new Command("/bin/sh", ["-c", "exec \"$@\"", "sh", program, .. arguments]) { Environment = environment, PlainLocale = false };
+        var command = new Command("/bin/sh", ["-c", "exec \"$@\"", "sh", program, .. arguments])
+        {
+            Environment = environment,
+            PlainLocale = false,
+        };
         ProcessResult result;
         try
         {
@@ -33,7 +43,9 @@ internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryR
         }
         finally
         {
-            foreach (var left in await OrphanedTools.EndAsync(context.DataDirectory, context.Clock).ConfigureAwait(false))
+            foreach (
+                var left in await OrphanedTools.EndAsync(context.DataDirectory, context.Clock).ConfigureAwait(false)
+            )
             {
                 PgLog.LeftAtWork(context.Log, setting, left);
             }
@@ -54,8 +66,10 @@ internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryR
             var found = PgControlFile.Read(context.DataDirectory).SystemIdentifier;
             if (systemIdentifier.Length > 0 && found != systemIdentifier)
             {
-                return string.Create(CultureInfo.InvariantCulture,
-                    $"{setting}: the program has restored another cluster (system identifier {found}; this one has {systemIdentifier}): look at which backup it takes");
+                return string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{setting}: the program has restored another cluster (system identifier {found}; this one has {systemIdentifier}): look at which backup it takes"
+                );
             }
         }
         catch (ControlFileException e)

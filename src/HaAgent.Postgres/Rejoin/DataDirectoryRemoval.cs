@@ -34,7 +34,12 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
 
         UnixFile.CreateFolders(Path.GetDirectoryName(directory)!); // absolute, so it has one
         context.RewindMarker.Remove(); // it was about the old content
-        context.Marker.Write(method, tablespaces.Where(folder => !Directory.Exists(folder) || !Directory.EnumerateFileSystemEntries(folder).Any()));
+        context.Marker.Write(
+            method,
+            tablespaces.Where(folder =>
+                !Directory.Exists(folder) || !Directory.EnumerateFileSystemEntries(folder).Any()
+            )
+        );
         if (Directory.Exists(directory))
         {
             // hidden files and lost+found: the tools refuse these too, except for those that they cannot remove
@@ -73,7 +78,8 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
         }
     }
 
-    private string? Obstacle() => context.Postmaster.Process is not ServerProcess.None ? $"a server is running in {context.DataDirectory}"
+    private string? Obstacle() =>
+        context.Postmaster.Process is not ServerProcess.None ? $"a server is running in {context.DataDirectory}"
         : _reader.Read() is not DataDirectory.Empty ? $"{context.DataDirectory} is not empty"
         : null;
 
@@ -111,66 +117,81 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
 
     public Task<StepResult> DiscardAsync(DiscardReason reason) =>
         Steps.RunAsync(context, "discarding the data directory", () =>
-    {
-        if (context.Postmaster.Process is not ServerProcess.None)
         {
-            return Task.FromResult<string?>($"a server is running in {context.DataDirectory}");
-        }
+            if (context.Postmaster.Process is not ServerProcess.None)
+            {
+                return Task.FromResult<string?>($"a server is running in {context.DataDirectory}");
+            }
 
-        if (reason != DiscardReason.CreationFailed && (context.Layout.ObjectionToCreation(context.Configuration) ?? ObjectionOfTablespaces()) is { } objection)
-        {
-            return Task.FromResult<string?>($"no new copy could be made: {objection}"); // so the old one is better than none
-        }
+            if (
+                reason != DiscardReason.CreationFailed
+                && (context.Layout.ObjectionToCreation(context.Configuration) ?? ObjectionOfTablespaces())
+                    is { } objection
+            )
+            {
+                return Task.FromResult<string?>($"no new copy could be made: {objection}"); // so the old one is better than none
+            }
 
-        if (reason != DiscardReason.CreationFailed)
-        {
-            // Mark it first: half a data directory would still look like a server to the next agent.
-            context.RewindMarker.Write();
-        }
+            if (reason != DiscardReason.CreationFailed)
+            {
+                // Mark it first: half a data directory would still look like a server to the next agent.
+                context.RewindMarker.Write();
+            }
 
-        if (reason != DiscardReason.CreationFailed && context.Configuration.ReplicaMethods[0] is { KeepsData: true } method)
-        {
-            context.Marker.Write(method.Name);
-            KeepForUpdate();
+            if (
+                reason != DiscardReason.CreationFailed
+                && context.Configuration.ReplicaMethods[0] is { KeepsData: true } method
+            )
+            {
+                context.Marker.Write(method.Name);
+                KeepForUpdate();
+                context.RewindMarker.Remove();
+                PgLog.Kept(context.Log, context.DataDirectory, method.Name);
+                return Task.FromResult<string?>(null);
+            }
+
+            switch (reason)
+            {
+                case DiscardReason.CreationFailed when context.Marker.Exists && !context.Marker.HasServed:
+                    Remove("its creation did not end well");
+                    break;
+                case DiscardReason.CreationFailed:
+                    SetAside();
+                    break;
+                case DiscardReason.Requested:
+                    Remove("an operator has asked for a new copy");
+                    break;
+                default:
+                    // The operator has asked for it by remove_data_directory_on_...
+                    Remove(
+                        reason == DiscardReason.RewindFailed
+                            ? "the rewind failed"
+                            : "its timeline has diverged from the leader's"
+                    );
+                    break;
+            }
+
             context.RewindMarker.Remove();
-            PgLog.Kept(context.Log, context.DataDirectory, method.Name);
+            EmptyNotedTablespaces();
+            context.Marker.Remove();
             return Task.FromResult<string?>(null);
-        }
-
-        switch (reason)
-        {
-            case DiscardReason.CreationFailed when context.Marker.Exists && !context.Marker.HasServed:
-                Remove("its creation did not end well");
-                break;
-            case DiscardReason.CreationFailed:
-                SetAside();
-                break;
-            case DiscardReason.Requested:
-                Remove("an operator has asked for a new copy");
-                break;
-            default:
-                // The operator has asked for it by remove_data_directory_on_...
-                Remove(reason == DiscardReason.RewindFailed
-                    ? "the rewind failed"
-                    : "its timeline has diverged from the leader's");
-                break;
-        }
-
-        context.RewindMarker.Remove();
-        EmptyNotedTablespaces();
-        context.Marker.Remove();
-        return Task.FromResult<string?>(null);
-    });
+        });
 
     /// <summary>Files of another version stay in the folder of a tablespace, and pg_basebackup refuses a folder that is not empty.</summary>
     private string? ObjectionOfTablespaces()
     {
-        if (context.Configuration.BaseBackupArguments.Any(argument => argument.StartsWith("--tablespace-mapping", StringComparison.Ordinal)))
+        if (
+            context.Configuration.BaseBackupArguments.Any(argument =>
+                argument.StartsWith("--tablespace-mapping", StringComparison.Ordinal)
+            )
+        )
         {
             return null; // it may lead the new copy to another folder
         }
 
-        return LinkedFolder.Of(context.DataDirectory).SelectMany(linked => linked.OtherEntries()).FirstOrDefault() is { } foreign
+        return
+            LinkedFolder.Of(context.DataDirectory).SelectMany(linked => linked.OtherEntries()).FirstOrDefault()
+                is { } foreign
             ? $"{foreign} does not belong to this server, and pg_basebackup needs an empty folder for a tablespace. Remove it if nobody needs it, or name "
                 + "another folder with tablespace-mapping in postgresql.basebackup"
             : null;

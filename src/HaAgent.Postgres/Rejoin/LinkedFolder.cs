@@ -26,10 +26,13 @@ internal readonly record struct LinkedFolder(string Link, string Folder, string 
             links.AddRange(Directory.EnumerateFileSystemEntries(tablespaces).Select(path => (path, prefix)));
         }
 
-        return [.. links
-            .Where(link => new DirectoryInfo(link.Path) is { Exists: true, LinkTarget: not null })
-            .Select(link => new LinkedFolder(link.Path, UnixFile.Canonical(link.Path) ?? "", link.Prefix))
-            .Where(linked => linked.Folder.Length > 0)];
+        return
+        [
+            .. links
+                .Where(link => new DirectoryInfo(link.Path) is { Exists: true, LinkTarget: not null })
+                .Select(link => new LinkedFolder(link.Path, UnixFile.Canonical(link.Path) ?? "", link.Prefix))
+                .Where(linked => linked.Folder.Length > 0),
+        ];
     }
 
     /// <summary>The prefix of a server's folder in a tablespace; null when the data directory does not tell its version.</summary>
@@ -45,13 +48,16 @@ internal readonly record struct LinkedFolder(string Link, string Folder, string 
     public IEnumerable<FileSystemInfo> OwnEntries()
     {
         var prefix = Prefix;
-        return new DirectoryInfo(Folder).EnumerateFileSystemInfos()
+        return new DirectoryInfo(Folder)
+            .EnumerateFileSystemInfos()
             .Where(entry => entry.Name != "lost+found" && entry.Name.StartsWith(prefix, StringComparison.Ordinal));
     }
 
     /// <summary>What is in the folder of a tablespace and does not belong to the server.</summary>
     public IEnumerable<string> OtherEntries() =>
-        Prefix.Length == 0 ? [] : Directory.EnumerateFileSystemEntries(Folder).Except(OwnEntries().Select(entry => entry.FullName));
+        Prefix.Length == 0
+            ? []
+            : Directory.EnumerateFileSystemEntries(Folder).Except(OwnEntries().Select(entry => entry.FullName));
 
     /// <summary>The data directory of another server that runs on this host and has the same files; null: there is none.</summary>
     /// <remarks>
@@ -65,5 +71,9 @@ internal readonly record struct LinkedFolder(string Link, string Folder, string 
     }
 
     private bool Overlaps(LinkedFolder other) =>
-        Folder == other.Folder && (Prefix.StartsWith(other.Prefix, StringComparison.Ordinal) || other.Prefix.StartsWith(Prefix, StringComparison.Ordinal));
+        Folder == other.Folder
+        && (
+            Prefix.StartsWith(other.Prefix, StringComparison.Ordinal)
+            || other.Prefix.StartsWith(Prefix, StringComparison.Ordinal)
+        );
 }

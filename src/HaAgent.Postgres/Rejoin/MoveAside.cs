@@ -32,7 +32,10 @@ internal sealed class MoveAside(ILogger log)
                 undo();
             }
 
-            throw new IOException($"{e.Message}. Everything was left where it is: move or remove {dataDirectory} by hand, with what its links point to", e);
+            throw new IOException(
+                $"{e.Message}. Everything was left where it is: move or remove {dataDirectory} by hand, with what its links point to",
+                e
+            );
         }
 
         foreach (var linked in linkedFolders)

@@ -12,14 +12,19 @@ internal sealed class NeighbourFile(PostgresOptions options, string name)
 {
     public string Location => Of(options, name);
 
-    public static string Of(PostgresOptions options, string name) => IsBeside(options)
-        ? $"{options.DataDirectory}.haagent-{name}"
-        : Path.Combine(options.RunDirectory!, $"{options.DataDirectory.Replace('/', '-').TrimStart('-')}.haagent-{name}"); // tested by IsBeside
+    public static string Of(PostgresOptions options, string name) =>
+        IsBeside(options)
+            ? $"{options.DataDirectory}.haagent-{name}"
+            : Path.Combine(
+                options.RunDirectory!,
+                $"{options.DataDirectory.Replace('/', '-').TrimStart('-')}.haagent-{name}"
+            ); // tested by IsBeside
 
     public bool Exists => File.Exists(Location) || FolderAttribute.Read(options.DataDirectory, name) is not null;
 
     /// <returns>Null when there is none.</returns>
-    public string? Read() => File.Exists(Location) ? File.ReadAllText(Location) : FolderAttribute.Read(options.DataDirectory, name);
+    public string? Read() =>
+        File.Exists(Location) ? File.ReadAllText(Location) : FolderAttribute.Read(options.DataDirectory, name);
 
     /// <exception cref="IOException">It cannot be written.</exception>
     public void Write(string content)

@@ -46,13 +46,19 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryRemoval r
         var options = context.Options;
         PassFile.Write(options.PassFile, source, options.Replication);
         var (connection, environment) = ConnInfo.ForTool(
-            ConnInfo.To(source, options.Replication, context.Configuration.Database, context.Binary.LastVersion), options.PassFile);
+            ConnInfo.To(source, options.Replication, context.Configuration.Database, context.Binary.LastVersion),
+            options.PassFile
+        );
         var command = new Command(
             context.Configuration.Tool("pg_basebackup"),
             [
-                $"--pgdata={options.DataDirectory}", "--wal-method=stream", $"--dbname={connection}", "--no-password",
+                $"--pgdata={options.DataDirectory}",
+                "--wal-method=stream",
+                $"--dbname={connection}",
+                "--no-password",
                 .. context.Configuration.BaseBackupArguments,
-            ])
+            ]
+        )
         {
             Environment = environment,
         };

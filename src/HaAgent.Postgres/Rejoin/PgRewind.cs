@@ -9,7 +9,9 @@ namespace HaAgent.Postgres.Rejoin;
 /// <summary>Makes a diverged data directory a copy of the leader's by <c>pg_rewind</c>.</summary>
 /// <param name="saveDivergedWal"><see cref="IPostgresServer.SaveDivergedWalAsync"/>.</param>
 internal sealed class PgRewind(
-    ServerContext context, Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal)
+    ServerContext context,
+    Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
+)
 {
     /// <summary>It reads the whole WAL since the divergence and copies the differences. Cancelling the job ends it.</summary>
     private static readonly TimeSpan Within = TimeSpan.FromDays(1);
@@ -29,7 +31,8 @@ internal sealed class PgRewind(
 
     /// <summary>The part of the work that needs no other server. When it was done once, the next call does nothing.</summary>
     /// <returns>The reason why a rewind is not possible now; null: there is none.</returns>
-    public async Task<RewindResult?> PrepareAsync(CancellationToken stop) => await GuardedAsync(() => TryToPrepareAsync(stop)).ConfigureAwait(false);
+    public async Task<RewindResult?> PrepareAsync(CancellationToken stop) =>
+        await GuardedAsync(() => TryToPrepareAsync(stop)).ConfigureAwait(false);
 
     public async Task<RewindResult> RunAsync(Upstream leader, CancellationToken stop) =>
         (await GuardedAsync(async () => await TryAsync(leader, stop).ConfigureAwait(false)).ConfigureAwait(false))!; // it always tells
@@ -68,14 +71,20 @@ internal sealed class PgRewind(
 
         if (context.RewindMarker.Exists)
         {
-            return Report(RewindOutcome.Failed, "an earlier rewind was broken off: what lies here is of two histories, and only a new copy helps");
+            return Report(
+                RewindOutcome.Failed,
+                "an earlier rewind was broken off: what lies here is of two histories, and only a new copy helps"
+            );
         }
 
         await _wal.ArchiveReadyAsync(stop).ConfigureAwait(false);
         var control = await context.ControlData.FactsAsync(stop).ConfigureAwait(false);
         if (!TellsItsTimeline(control) && await _recovery.RunAsync(stop).ConfigureAwait(false) is { } problem)
         {
-            return Report(HasNoSpaceLeft() ? RewindOutcome.NotBegun : RewindOutcome.Failed, $"crash recovery before the rewind: {problem}");
+            return Report(
+                HasNoSpaceLeft() ? RewindOutcome.NotBegun : RewindOutcome.Failed,
+                $"crash recovery before the rewind: {problem}"
+            );
         }
 
         return null;
@@ -99,7 +108,12 @@ internal sealed class PgRewind(
         ProcessResult result;
         try
         {
-            if (await preparation.FindObstacleAsync(address, isRemote: leader.Remote is not null, stop).ConfigureAwait(false) is { } found)
+            if (
+                await preparation
+                    .FindObstacleAsync(address, isRemote: leader.Remote is not null, stop)
+                    .ConfigureAwait(false) is
+                { } found
+            )
             {
                 return Report(found.Outcome, found.Detail);
             }
@@ -133,15 +147,20 @@ internal sealed class PgRewind(
 
         if (!HasChangedNothing(result))
         {
-            return Report(RewindOutcome.Failed, $"broken off after it had begun to change files: only a new copy helps (pg_rewind: {result.Complaint})");
+            return Report(
+                RewindOutcome.Failed,
+                $"broken off after it had begun to change files: only a new copy helps (pg_rewind: {result.Complaint})"
+            );
         }
 
         context.RewindMarker.Remove();
 
         var leaderIsWell = await LeaderIsWellAsync(address, stop).ConfigureAwait(false);
         var usable = await context.ControlData.FactsAsync(stop).ConfigureAwait(false) is not null;
-        return Report(leaderIsWell || !usable ? RewindOutcome.Failed : RewindOutcome.NotBegun,
-            $"pg_rewind: {result.Complaint}");
+        return Report(
+            leaderIsWell || !usable ? RewindOutcome.Failed : RewindOutcome.NotBegun,
+            $"pg_rewind: {result.Complaint}"
+        );
     }
 
     private void Mark()
@@ -172,7 +191,8 @@ internal sealed class PgRewind(
     private static bool HasChangedNothing(ProcessResult result)
     {
         var said = result.Error + result.Output;
-        return result.ExitCode == OwnFailure && said.Length < SurelyWhole
+        return result.ExitCode == OwnFailure
+            && said.Length < SurelyWhole
             && SignsOfAnError.Any(sign => said.Contains(sign, StringComparison.Ordinal))
             && !said.Contains("need to copy", StringComparison.Ordinal);
     }
@@ -182,12 +202,13 @@ internal sealed class PgRewind(
     /// Before version 16 it reads only the timeline of the last checkpoint. That is an older one when the server was promoted and ended before
     /// its first checkpoint. Then pg_rewind would find nothing to do.
     /// </remarks>
-    private static bool TellsItsTimeline(ControlFacts? control) => control?.State switch
-    {
-        ControlState.ShutDown => true,
-        ControlState.ShutDownInRecovery => control.MinimumRecoveryEnd.Timeline <= control.Checkpoint.Timeline,
-        _ => false,
-    };
+    private static bool TellsItsTimeline(ControlFacts? control) =>
+        control?.State switch
+        {
+            ControlState.ShutDown => true,
+            ControlState.ShutDownInRecovery => control.MinimumRecoveryEnd.Timeline <= control.Checkpoint.Timeline,
+            _ => false,
+        };
 
     /// <summary>The reason why a rewind cannot work at all; null: there is none.</summary>
     private async Task<string?> ObstacleAsync(CancellationToken stop)
@@ -210,7 +231,12 @@ internal sealed class PgRewind(
     private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken stop)
     {
         var fetched = new HashSet<string>(StringComparer.Ordinal);
-        var keys = ConnInfo.To(leader, context.Options.Rewind, context.Configuration.Database, context.Binary.LastVersion);
+        var keys = ConnInfo.To(
+            leader,
+            context.Options.Rewind,
+            context.Configuration.Database,
+            context.Binary.LastVersion
+        );
         keys["target_session_attrs"] = "read-write";
         var (connection, environment) = ConnInfo.ForTool(keys, context.Options.PassFile);
         environment["PGOPTIONS"] = "-c statement_timeout=0";
@@ -225,9 +251,13 @@ internal sealed class PgRewind(
         {
             var command = new Command(context.Configuration.Tool("pg_rewind"), arguments) { Environment = environment };
             var result = await context.Runner.RunAsync(command, Within, stop).ConfigureAwait(false);
-            if (result.Succeeded || restoresItself
-                || WalRescue.MissingFile(result.Error + result.Output) is not { } missing || !fetched.Add(missing)
-                || !await _wal.RestoreAsync(missing, stop).ConfigureAwait(false))
+            if (
+                result.Succeeded
+                || restoresItself
+                || WalRescue.MissingFile(result.Error + result.Output) is not { } missing
+                || !fetched.Add(missing)
+                || !await _wal.RestoreAsync(missing, stop).ConfigureAwait(false)
+            )
             {
                 return result;
             }
@@ -240,13 +270,18 @@ internal sealed class PgRewind(
         var version = context.Binary.LastVersion;
         List<string> arguments =
         [
-            "--progress", $"--target-pgdata={context.DataDirectory}", $"--source-server={connection}", .. configuration.RewindArguments,
+            "--progress",
+            $"--target-pgdata={context.DataDirectory}",
+            $"--source-server={connection}",
+            .. configuration.RewindArguments,
         ];
         var elsewhere = context.Options.ConfigDirectory != context.DataDirectory;
 
         // pg_rewind takes the command from the server's files, and fails if it is not there. A former primary does not have it there.
-        restoresItself = (!elsewhere || version.Has(PostgresCapability.RewindConfigFile))
-            && ConfReader.Read(context.Files.ConfPath(configuration)).InForce("restore_command") is { Value.Length: > 0 };
+        restoresItself =
+            (!elsewhere || version.Has(PostgresCapability.RewindConfigFile))
+            && ConfReader.Read(context.Files.ConfPath(configuration)).InForce("restore_command")
+                is { Value.Length: > 0 };
         if (restoresItself)
         {
             arguments.Add("--restore-target-wal");
@@ -264,9 +299,8 @@ internal sealed class PgRewind(
     {
         try
         {
-            var session =
-                await SqlSession.OpenAsync(
-                    context.Connections.ForRewind(leader), context.Clock, LeaderAnswersWithin, stop)
+            var session = await SqlSession
+                .OpenAsync(context.Connections.ForRewind(leader), context.Clock, LeaderAnswersWithin, stop)
                 .ConfigureAwait(false);
             await using (session.ConfigureAwait(false))
             {

@@ -11,15 +11,30 @@ internal static class RecoveryTarget
 
     /// <summary>Settings of a standby, which never ends its recovery by itself, and old names.</summary>
     private static readonly string[] OfStandbys =
-        ["primary_conninfo", "primary_slot_name", "standby_mode", "trigger_file", "promote_trigger_file", "pause_at_recovery_target", "recovery_min_apply_delay"];
+    [
+        "primary_conninfo",
+        "primary_slot_name",
+        "standby_mode",
+        "trigger_file",
+        "promote_trigger_file",
+        "pause_at_recovery_target",
+        "recovery_min_apply_delay",
+    ];
 
     /// <summary>Found before hours of restoring, not after them.</summary>
-    public static string? Objection(BootstrapMethod method) => Objection(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf), $"bootstrap.{method.Name}.recovery_conf");
+    public static string? Objection(BootstrapMethod method) =>
+        Objection(
+            PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf),
+            $"bootstrap.{method.Name}.recovery_conf"
+        );
 
     /// <returns>
     /// The settings, or why they cannot be used. Neither: the program has left a whole server, and nothing is to be fetched for it.
     /// </returns>
-    public static (SortedDictionary<string, string>? Settings, string? Objection) Of(BootstrapMethod method, string dataDirectory)
+    public static (SortedDictionary<string, string>? Settings, string? Objection) Of(
+        BootstrapMethod method,
+        string dataDirectory
+    )
     {
         if (method.RecoveryConf.Count > 0)
         {
@@ -33,8 +48,11 @@ internal static class RecoveryTarget
 
         if (File.Exists(Path.Combine(dataDirectory, DataDirectoryReader.StandbySignal)))
         {
-            return (null, $"bootstrap.{method.Name}: the program has set up a standby (standby.signal), and a standby never becomes the first primary. Have it set up a recovery "
-                + "(recovery.signal)");
+            return (
+                null,
+                $"bootstrap.{method.Name}: the program has set up a standby (standby.signal), and a standby never becomes the first primary. Have it set up a recovery "
+                    + "(recovery.signal)"
+            );
         }
 
         if (!File.Exists(Path.Combine(dataDirectory, "recovery.signal")))
@@ -59,7 +77,12 @@ internal static class RecoveryTarget
     private static SortedDictionary<string, string> Usable(SortedDictionary<string, string> settings)
     {
         var usable = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        foreach (var (name, value) in settings.Where(setting => RecoveryParameters.Contains(setting.Key) && !OfStandbys.Contains(setting.Key, StringComparer.OrdinalIgnoreCase)))
+        foreach (
+            var (name, value) in settings.Where(setting =>
+                RecoveryParameters.Contains(setting.Key)
+                && !OfStandbys.Contains(setting.Key, StringComparer.OrdinalIgnoreCase)
+            )
+        )
         {
             usable[name] = value;
         }

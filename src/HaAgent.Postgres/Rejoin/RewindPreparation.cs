@@ -26,7 +26,9 @@ internal sealed class RewindPreparation(ServerContext context)
     {
         try
         {
-            var session = await SqlSession.OpenAsync(context.Connections.ForRewind(leader), context.Clock, Within, stop).ConfigureAwait(false);
+            var session = await SqlSession
+                .OpenAsync(context.Connections.ForRewind(leader), context.Clock, Within, stop)
+                .ConfigureAwait(false);
             await using (session.ConfigureAwait(false))
             {
                 await session.ExecuteAsync("SET statement_timeout = 0").ConfigureAwait(false); // the session has a deadline
@@ -37,22 +39,32 @@ internal sealed class RewindPreparation(ServerContext context)
 
                 var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind).ConfigureAwait(false);
                 var files = await session.QueryAsync(PostgresQueries.FilesToRewind).ConfigureAwait(false);
-                return tablespaces.Select(row => PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/')))
+                return tablespaces
+                    .Select(row =>
+                        PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/'))
+                    )
                     .Concat(files.Select(row => MakeWritable((string)row[0]!)))
                     .FirstOrDefault(found => found is not null);
             }
         }
-        catch (PostgresException e) when (e is { SqlState: PostgresErrorCodes.InsufficientPrivilege, Routine: RefusesFunction })
+        catch (PostgresException e)
+            when (e is { SqlState: PostgresErrorCodes.InsufficientPrivilege, Routine: RefusesFunction })
         {
             return null; // pg_rewind needs the same functions, and reports the error before it changes anything
         }
         catch (PostgresException e) when (IsAboutAFile(e.SqlState))
         {
-            return new(RewindOutcome.NotPossible, $"the leader cannot read all files of its data directory, and pg_rewind has to copy them: {SqlErrors.Describe(e)}");
+            return new(
+                RewindOutcome.NotPossible,
+                $"the leader cannot read all files of its data directory, and pg_rewind has to copy them: {SqlErrors.Describe(e)}"
+            );
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
-            return new(RewindOutcome.NotBegun, $"the leader did not tell its files: {(e is PostgresException refusal ? SqlErrors.Describe(refusal) : e.Message)}");
+            return new(
+                RewindOutcome.NotBegun,
+                $"the leader did not tell its files: {(e is PostgresException refusal ? SqlErrors.Describe(refusal) : e.Message)}"
+            );
         }
     }
 
@@ -99,7 +111,10 @@ internal sealed class RewindPreparation(ServerContext context)
     /// The data directory must not be given up because of that.
     /// </remarks>
     private static bool IsAboutAFile(string code) =>
-        code is PostgresErrorCodes.InsufficientPrivilege or PostgresErrorCodes.WrongObjectType or PostgresErrorCodes.InternalError
+        code
+            is PostgresErrorCodes.InsufficientPrivilege
+                or PostgresErrorCodes.WrongObjectType
+                or PostgresErrorCodes.InternalError
         || code.StartsWith("58", StringComparison.Ordinal);
 
     /// <summary>The folder of a tablespace that this server lacks is created, as pg_basebackup creates it.</summary>
@@ -108,7 +123,10 @@ internal sealed class RewindPreparation(ServerContext context)
     /// </param>
     private RewindResult? PrepareTablespace(string oid, string location, string[] entries)
     {
-        if (!Path.IsPathRooted(location) || new DirectoryInfo(Path.Combine(context.DataDirectory, "pg_tblspc", oid)).LinkTarget is not null)
+        if (
+            !Path.IsPathRooted(location)
+            || new DirectoryInfo(Path.Combine(context.DataDirectory, "pg_tblspc", oid)).LinkTarget is not null
+        )
         {
             return null; // it lies in the data directory, or is here already
         }
@@ -116,15 +134,24 @@ internal sealed class RewindPreparation(ServerContext context)
         try
         {
             UnixFile.CreateFolders(location);
-            return entries.Select(name => Path.Combine(location, name)).FirstOrDefault(path => path != location && Path.Exists(path)) is { } found
-                ? new(RewindOutcome.NotPossible, $"the leader has a tablespace in {location}, and there is {found} here, where pg_rewind would write")
+            return
+                entries
+                    .Select(name => Path.Combine(location, name))
+                    .FirstOrDefault(path => path != location && Path.Exists(path))
+                    is { } found
+                ? new(
+                    RewindOutcome.NotPossible,
+                    $"the leader has a tablespace in {location}, and there is {found} here, where pg_rewind would write"
+                )
                 : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Nothing has changed yet, and an operator can create the folder. So this is tried again.
-            return new(RewindOutcome.NotBegun,
-                $"the leader has a tablespace in {location}. Create that folder here and give it to the user of PostgreSQL ({e.Message})");
+            return new(
+                RewindOutcome.NotBegun,
+                $"the leader has a tablespace in {location}. Create that folder here and give it to the user of PostgreSQL ({e.Message})"
+            );
         }
     }
 
@@ -139,7 +166,10 @@ internal sealed class RewindPreparation(ServerContext context)
 
         if (UnixFile.Stat(path) is not var (owner, mode) || owner != UnixFile.CurrentUser)
         {
-            return new(RewindOutcome.NotPossible, $"pg_rewind would have to write over {path}, which belongs to another user. Keep it outside of the data directory");
+            return new(
+                RewindOutcome.NotPossible,
+                $"pg_rewind would have to write over {path}, which belongs to another user. Keep it outside of the data directory"
+            );
         }
 
         _modes[path] = mode;

@@ -46,7 +46,13 @@ internal static class SharedTimeline
     /// <exception cref="IOException">The local WAL could not be read.</exception>
     /// <exception cref="Npgsql.NpgsqlException">The leader could not be asked.</exception>
     public static async Task<bool?> IsOneAsync(
-        string dataDirectory, SqlSession leader, Timeline timeline, Timeline newest, ImmutableArray<HistoryLine> leaders, Lsn localEnd)
+        string dataDirectory,
+        SqlSession leader,
+        Timeline timeline,
+        Timeline newest,
+        ImmutableArray<HistoryLine> leaders,
+        Lsn localEnd
+    )
     {
         // A line tells where its timeline ended, and the next one began there.
         var next = leaders.TakeWhile(line => line.ParentTimeline != timeline).Count();
@@ -56,8 +62,10 @@ internal static class SharedTimeline
         }
 
         var began = leaders[next - 1].SwitchPoint;
-        if (TimelineHistory.ReadFile(dataDirectory, timeline) is { Lines: [.., var own] }
-            && (own.ParentTimeline != leaders[next - 1].ParentTimeline || own.SwitchPoint != began))
+        if (
+            TimelineHistory.ReadFile(dataDirectory, timeline) is { Lines: [.., var own] }
+            && (own.ParentTimeline != leaders[next - 1].ParentTimeline || own.SwitchPoint != began)
+        )
         {
             return false;
         }
@@ -72,18 +80,32 @@ internal static class SharedTimeline
 
         // Compare it even if the beginning is the same: somebody may have written to the copy since.
         var length = (int)Math.Min(PageSize, ((end.Value - 1) % SmallestFile) + 1);
-        return length >= Enough ? await IsAlikeAsync(dataDirectory, leader, timeline, new(end.Value - (ulong)length), length).ConfigureAwait(false) : null;
+        return length >= Enough
+            ? await IsAlikeAsync(dataDirectory, leader, timeline, new(end.Value - (ulong)length), length)
+                .ConfigureAwait(false)
+            : null;
     }
 
     /// <summary>Also false when the leader has not written that far. Null when one of the two has removed a part of it.</summary>
-    private static async Task<bool?> IsAlikeAsync(string dataDirectory, SqlSession leader, Timeline timeline, Lsn from, int length)
+    private static async Task<bool?> IsAlikeAsync(
+        string dataDirectory,
+        SqlSession leader,
+        Timeline timeline,
+        Lsn from,
+        int length
+    )
     {
-        var row = (await leader.QueryAsync(
-            PostgresQueries.ReadWal,
-            new Lsn(from.Value + 1).ToString(),
-            length.ToString(CultureInfo.InvariantCulture),
-            new Lsn(from.Value + (ulong)length).ToString(),
-            timeline.Value.ToString("X8", CultureInfo.InvariantCulture)).ConfigureAwait(false))[0];
+        var row = (
+            await leader
+                .QueryAsync(
+                    PostgresQueries.ReadWal,
+                    new Lsn(from.Value + 1).ToString(),
+                    length.ToString(CultureInfo.InvariantCulture),
+                    new Lsn(from.Value + (ulong)length).ToString(),
+                    timeline.Value.ToString("X8", CultureInfo.InvariantCulture)
+                )
+                .ConfigureAwait(false)
+        )[0];
         if (row is not [string file, int offset, byte[] theirs, true] || theirs.Length < length)
         {
             return row is [.., false] ? false : null;
@@ -108,7 +130,11 @@ internal static class SharedTimeline
         }
 
         // Padding proves nothing. The page with the switch record does, and it is sent whole.
-        for (var back = PageSize; back <= offset && RandomAccess.Read(handle, ours, offset - back) == length; back += PageSize)
+        for (
+            var back = PageSize;
+            back <= offset && RandomAccess.Read(handle, ours, offset - back) == length;
+            back += PageSize
+        )
         {
             var earlier = new Lsn(from.Value - (ulong)back);
             if (!IsPadding(ours, earlier))
@@ -125,5 +151,7 @@ internal static class SharedTimeline
     /// has its own position in its header.
     /// </summary>
     private static bool IsPadding(byte[] page, Lsn at) =>
-        page.Length == PageSize && at.Value % PageSize == 0 && BinaryPrimitives.ReadUInt64LittleEndian(page.AsSpan(PositionInHeader)) != at.Value;
+        page.Length == PageSize
+        && at.Value % PageSize == 0
+        && BinaryPrimitives.ReadUInt64LittleEndian(page.AsSpan(PositionInHeader)) != at.Value;
 }

@@ -39,14 +39,27 @@ internal sealed class SingleUserRecovery(ServerContext context)
         if (File.Exists(configurationFile))
         {
             arguments.AddRange(["-c", "config_file=" + configurationFile]);
-            StatisticsFolder.Prepare(configurationFile, context.DataDirectory, context.Binary.LastVersion, context.Warn);
+            StatisticsFolder.Prepare(
+                configurationFile,
+                context.DataDirectory,
+                context.Binary.LastVersion,
+                context.Warn
+            );
         }
 
-        arguments.AddRange(["-c", "data_directory=" + context.DataDirectory, "-c", "archive_mode=on", "-c", "archive_command=false", "template1"]);
-        var command =
-            new Command(
-                context.Configuration.Tool("postgres"), arguments)
-            { Environment = context.EnvironmentForServer() };
+        arguments.AddRange([
+            "-c",
+            "data_directory=" + context.DataDirectory,
+            "-c",
+            "archive_mode=on",
+            "-c",
+            "archive_command=false",
+            "template1",
+        ]);
+        var command = new Command(context.Configuration.Tool("postgres"), arguments)
+        {
+            Environment = context.EnvironmentForServer(),
+        };
         var result = await context.Runner.RunAsync(command, Within, stop).ConfigureAwait(false);
         return result.Succeeded ? null : result.Complaint;
     }

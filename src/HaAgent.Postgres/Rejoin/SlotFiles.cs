@@ -27,8 +27,22 @@ internal sealed class SlotFiles(string dataDirectory)
         var mode = AtomicFile.ModeFor(Path.Combine(folder, State), dataDirectory);
         DeleteIfThere(made);
         Directory.CreateDirectory(
-            made, mode | UnixFileMode.UserExecute | (mode.HasFlag(UnixFileMode.GroupRead) ? UnixFileMode.GroupExecute : UnixFileMode.None));
-        using (var file = new FileStream(Path.Combine(made, State), new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = mode }))
+            made,
+            mode
+                | UnixFileMode.UserExecute
+                | (mode.HasFlag(UnixFileMode.GroupRead) ? UnixFileMode.GroupExecute : UnixFileMode.None)
+        );
+        using (
+            var file = new FileStream(
+                Path.Combine(made, State),
+                new FileStreamOptions
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = mode,
+                }
+            )
+        )
         {
             file.Write(content);
             file.Flush(flushToDisk: true);
@@ -47,7 +61,11 @@ internal sealed class SlotFiles(string dataDirectory)
         foreach (var folder in Directory.Exists(_folder) ? Directory.GetDirectories(_folder) : [])
         {
             var state = Path.Combine(folder, State);
-            if (File.Exists(state) && File.ReadAllBytes(state) is { Length: >= PlaceOfDatabase + sizeof(uint) } content && BitConverter.ToUInt32(content, PlaceOfDatabase) != 0)
+            if (
+                File.Exists(state)
+                && File.ReadAllBytes(state) is { Length: >= PlaceOfDatabase + sizeof(uint) } content
+                && BitConverter.ToUInt32(content, PlaceOfDatabase) != 0
+            )
             {
                 Remove(folder);
             }

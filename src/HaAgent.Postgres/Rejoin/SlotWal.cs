@@ -39,7 +39,8 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
     {
         var layout = (await primary.QueryAsync(PostgresQueries.WalLayout).ConfigureAwait(false))[0];
         var timeline = new Timeline(
-            uint.Parse((string)layout[0]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+            uint.Parse((string)layout[0]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
+        );
         var segmentBytes = (long)layout[1]!;
         var history = await ReadHistoryAsync(timeline).ConfigureAwait(false);
         var missing = SegmentNames(restart, replayed, (ulong)segmentBytes, timeline, history)
@@ -102,7 +103,12 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
     /// <c>xlogutils.c</c>.
     /// </remarks>
     private static IEnumerable<string> SegmentNames(
-        Lsn from, Lsn to, ulong segmentBytes, Timeline current, ImmutableArray<HistoryLine> history)
+        Lsn from,
+        Lsn to,
+        ulong segmentBytes,
+        Timeline current,
+        ImmutableArray<HistoryLine> history
+    )
     {
         var perLog = 0x1_0000_0000UL / segmentBytes;
         for (var number = from.Value / segmentBytes; number < to.Value / segmentBytes; number++)
@@ -208,17 +214,21 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
 
     private async Task<byte[]> ReadChunkAsync(string path, long offset)
     {
-        var rows = await primary.QueryAsync(
-            PostgresQueries.ReadFileChunk,
-            path,
-            offset.ToString(CultureInfo.InvariantCulture),
-            ChunkBytes.ToString(CultureInfo.InvariantCulture)).ConfigureAwait(false);
+        var rows = await primary
+            .QueryAsync(
+                PostgresQueries.ReadFileChunk,
+                path,
+                offset.ToString(CultureInfo.InvariantCulture),
+                ChunkBytes.ToString(CultureInfo.InvariantCulture)
+            )
+            .ConfigureAwait(false);
         return (byte[])rows[0][0]!; // a missing file is an error
     }
 
     private async Task<IEnumerable<string>> ListAsync(string folder) =>
-        (await primary.QueryAsync(PostgresQueries.ListFolder, folder).ConfigureAwait(false))
-            .Select(row => (string)row[0]!);
+        (await primary.QueryAsync(PostgresQueries.ListFolder, folder).ConfigureAwait(false)).Select(row =>
+            (string)row[0]!
+        );
 
     private string LocalPath(string folder, string name) => Path.Combine(context.DataDirectory, folder, name);
 

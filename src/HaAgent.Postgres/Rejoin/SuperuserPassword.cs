@@ -15,7 +15,12 @@ internal static class SuperuserPassword
 
     /// <param name="hasReplayed">Its WAL was replayed already. Else that is done here, also where no password is configured: the first start has little time for it.</param>
     /// <returns>What failed; null when done.</returns>
-    public static async Task<string?> SetAsync(ServerContext context, FilePlan plan, bool hasReplayed, CancellationToken stop)
+    public static async Task<string?> SetAsync(
+        ServerContext context,
+        FilePlan plan,
+        bool hasReplayed,
+        CancellationToken stop
+    )
     {
         var user = context.Options.Superuser;
         var hasPassword = user is { Username: not null, Password: not null };
@@ -26,9 +31,22 @@ internal static class SuperuserPassword
 
         // The statement holds the password, so nothing may log it.
         List<string> arguments = ["--single", "-j", "-D", context.DataDirectory];
-        foreach (var setting in (string[])[
-            "config_file=" + context.Files.ConfPath(plan.Configuration), "data_directory=" + context.DataDirectory, "lc_messages=C", "log_destination=stderr",
-            "logging_collector=off", "log_statement=none", "log_min_duration_statement=-1", "log_min_error_statement=panic", "log_error_verbosity=terse", "synchronous_commit=local", "standard_conforming_strings=on"])
+        foreach (
+            var setting in (string[])
+                [
+                    "config_file=" + context.Files.ConfPath(plan.Configuration),
+                    "data_directory=" + context.DataDirectory,
+                    "lc_messages=C",
+                    "log_destination=stderr",
+                    "logging_collector=off",
+                    "log_statement=none",
+                    "log_min_duration_statement=-1",
+                    "log_min_error_statement=panic",
+                    "log_error_verbosity=terse",
+                    "synchronous_commit=local",
+                    "standard_conforming_strings=on",
+                ]
+        )
         {
             arguments.AddRange(["-c", setting]);
         }

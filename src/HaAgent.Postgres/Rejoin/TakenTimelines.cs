@@ -33,9 +33,14 @@ internal static class TakenTimelines
             var path = PathOf(dataDirectory, new(taken));
             if (!File.Exists(path))
             {
-                AtomicFile.Write(path, string.Create(CultureInfo.InvariantCulture,
-                    $"{Mark}another server of this cluster has used timeline {taken}. This file keeps PostgreSQL from using the number again.\n"),
-                    AtomicFile.ModeFor(path, dataDirectory));
+                AtomicFile.Write(
+                    path,
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{Mark}another server of this cluster has used timeline {taken}. This file keeps PostgreSQL from using the number again.\n"
+                    ),
+                    AtomicFile.ModeFor(path, dataDirectory)
+                );
                 passed++;
             }
         }

@@ -22,10 +22,13 @@ internal static class TimelineHistory
         foreach (var line in content.Split('\n'))
         {
             var fields = line.Split('\t', 3, StringSplitOptions.TrimEntries);
-            if (fields.Length >= 2
+            if (
+                fields.Length >= 2
                 && uint.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var parent)
                 && parent is > 0 and < Timeline.Limit
-                && Lsn.TryParse(fields[1], out var switchPoint) && switchPoint.Value is > 0 and <= long.MaxValue)
+                && Lsn.TryParse(fields[1], out var switchPoint)
+                && switchPoint.Value is > 0 and <= long.MaxValue
+            )
             {
                 // The line is published in /history. The reason can name a restore point, which is any text.
                 var reason = fields.Length > 2 ? PrintableText.Escape(fields[2]) : "";

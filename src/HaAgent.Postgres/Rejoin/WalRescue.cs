@@ -21,9 +21,12 @@ internal sealed partial class WalRescue(ServerContext context)
     {
         var parameters = context.Configuration.Parameters(isPrimary: true);
         var status = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
-        if (parameters.GetValueOrDefault("archive_mode") is not ("on" or "always")
-            || !parameters.TryGetValue("archive_command", out var template) || template.Length == 0
-                || !Directory.Exists(status))
+        if (
+            parameters.GetValueOrDefault("archive_mode") is not ("on" or "always")
+            || !parameters.TryGetValue("archive_command", out var template)
+            || template.Length == 0
+            || !Directory.Exists(status)
+        )
         {
             return;
         }
@@ -83,9 +86,12 @@ internal sealed partial class WalRescue(ServerContext context)
     }
 
     /// <summary>The commands' paths are relative to the data directory.</summary>
-    private Task<ProcessResult> ShellAsync(string command, CancellationToken stop) => context.Runner.RunAsync(
-        new Command("/bin/sh", ["-c", command]) { WorkingDirectory = context.DataDirectory, PlainLocale = false },
-            PerFile, stop);
+    private Task<ProcessResult> ShellAsync(string command, CancellationToken stop) =>
+        context.Runner.RunAsync(
+            new Command("/bin/sh", ["-c", command]) { WorkingDirectory = context.DataDirectory, PlainLocale = false },
+            PerFile,
+            stop
+        );
 
     [GeneratedRegex("could not open file \".*?/pg_wal/(?<file>[0-9A-F]{24})\"")]
     private static partial Regex Missing();

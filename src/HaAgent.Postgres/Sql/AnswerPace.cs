@@ -16,8 +16,7 @@ internal sealed class AnswerPace
     private int _begun;
 
     /// <returns>How long the next caller has to wait, in whole milliseconds.</returns>
-    public TimeSpan PauseAt(Instant now) =>
-        _begun < Most ? TimeSpan.Zero : _ends.WaitFrom(now);
+    public TimeSpan PauseAt(Instant now) => _begun < Most ? TimeSpan.Zero : _ends.WaitFrom(now);
 
     public void Begin(Instant now)
     {

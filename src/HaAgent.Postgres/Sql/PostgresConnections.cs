@@ -18,15 +18,21 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     /// since.</param>
     /// <param name="statementTimeoutMs">0: none.</param>
     /// <param name="database">Null: the configured one.</param>
-    public NpgsqlDataSource Local(Control.PostmasterPidFile? running, string applicationName, int statementTimeoutMs, string? database = null)
+    public NpgsqlDataSource Local(
+        Control.PostmasterPidFile? running,
+        string applicationName,
+        int statementTimeoutMs,
+        string? database = null
+    )
     {
         var endpoint = LocalAddress(running, configuration().UseUnixSocket);
         var current = configuration();
         var builder = Base(endpoint.Host, endpoint.Port, current.Local.Superuser, database ?? current.Database);
         builder.ApplicationName = applicationName;
-        builder.Options =
-            string.Create(
-                CultureInfo.InvariantCulture, $"-c search_path=pg_catalog -c statement_timeout={statementTimeoutMs}");
+        builder.Options = string.Create(
+            CultureInfo.InvariantCulture,
+            $"-c search_path=pg_catalog -c statement_timeout={statementTimeoutMs}"
+        );
         if (running?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
         {
             // The probe's connection is idle between ticks. Without answers, not even a corrected value is applied.
@@ -45,7 +51,10 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         var endpoint = LocalAddress(running, configuration().UseUnixSocketForReplication);
         var current = configuration();
         var builder = Base(endpoint.Host, endpoint.Port, current.Local.Replication, current.Database);
-        if (builder.SslMode == SslMode.Require && ServerVerification.For(current.Local.Replication.Connection) is { } verification)
+        if (
+            builder.SslMode == SslMode.Require
+            && ServerVerification.For(current.Local.Replication.Connection) is { } verification
+        )
         {
             builder.SslMode = verification.ChecksName ? SslMode.VerifyFull : SslMode.VerifyCA;
             builder.RootCertificate = verification.AuthoritiesFile;
@@ -81,7 +90,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         var parameters = configuration().Parameters(isPrimary: true);
         if (useSocket)
         {
-            var socket = running is { SocketDirectory: ['/', ..] } ? running.SocketDirectory
+            var socket =
+                running is { SocketDirectory: ['/', ..] } ? running.SocketDirectory
                 : running is { Status: Control.PostmasterStatus.Ready or Control.PostmasterStatus.Standby } ? null // it has none
                 : parameters.TryGetValue("unix_socket_directories", out var configured) ? FirstDirectory(configured)
                 : Directory.Exists("/var/run/postgresql") ? "/var/run/postgresql" // as Debian and Red Hat build libpq
@@ -94,11 +104,17 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
 
         var hosts = configuration().Local.ListenAddresses.Split(',');
         var local = hosts.Any(host => host is "*" or "localhost" or "0.0.0.0" or "127.0.0.1");
-        return new(local ? "localhost" : hosts[0] == "::" ? "::1" : hosts[0], port);
+        return new(
+            local ? "localhost"
+                : hosts[0] == "::" ? "::1"
+                : hosts[0],
+            port
+        );
     }
 
     /// <summary>The first absolute path of the list in <c>unix_socket_directories</c>.</summary>
-    internal static string? FirstDirectory(string directories) => SocketDirectories.Split(directories).Find(item => item.StartsWith('/'));
+    internal static string? FirstDirectory(string directories) =>
+        SocketDirectories.Split(directories).Find(item => item.StartsWith('/'));
 
     private static NpgsqlDataSource Build(NpgsqlConnectionStringBuilder settings, UserCredentials user)
     {
@@ -112,7 +128,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
                 ClientChain.Show(options, settings.SslCertificate);
                 if (verification is not null)
                 {
-                    options.RemoteCertificateValidationCallback = (_, shown, sent, _) => verification.Accepts(settings.Host!, shown, sent); // Base sets it
+                    options.RemoteCertificateValidationCallback = (_, shown, sent, _) =>
+                        verification.Accepts(settings.Host!, shown, sent); // Base sets it
                 }
             });
         }
@@ -173,11 +190,12 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     }
 
     /// <summary><see cref="ServerVerification"/> checks the server's certificate, not Npgsql.</summary>
-    private static SslMode Mode(UserCredentials user) => user.Connection.GetValueOrDefault("sslmode") switch
-    {
-        "disable" => SslMode.Disable,
-        "allow" => SslMode.Allow,
-        "require" or "verify-ca" or "verify-full" => SslMode.Require,
-        _ => SslMode.Prefer,
-    };
+    private static SslMode Mode(UserCredentials user) =>
+        user.Connection.GetValueOrDefault("sslmode") switch
+        {
+            "disable" => SslMode.Disable,
+            "allow" => SslMode.Allow,
+            "require" or "verify-ca" or "verify-full" => SslMode.Require,
+            _ => SslMode.Prefer,
+        };
 }

@@ -11,8 +11,12 @@ namespace HaAgent.Postgres.Sql;
 /// <remarks>
 /// Whatever the server does, the answer comes by the deadline. A connection that is late is abandoned, and nobody waits for it.
 /// </remarks>
-internal sealed class PostgresProbe(PostgresConnections connections, LoginComplaint logins, ReplicaTimeline timelines, TimeProvider clock)
-    : IAsyncDisposable
+internal sealed class PostgresProbe(
+    PostgresConnections connections,
+    LoginComplaint logins,
+    ReplicaTimeline timelines,
+    TimeProvider clock
+) : IAsyncDisposable
 {
     // tools and pg_stat_activity filters know it by this name
     private const string ApplicationName = "Patroni heartbeat";
@@ -26,7 +30,10 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
     /// <param name="process">Identity of the running server: another one needs another connection.</param>
     /// <returns>The reading, and the server's version when it answered.</returns>
     public async Task<(SqlReading Reading, int Version)> AskAsync(
-        PostmasterPidFile? running, object process, Instant deadline)
+        PostmasterPidFile? running,
+        object process,
+        Instant deadline
+    )
     {
         var askedAt = Instant.Now(clock);
         var left = deadline - askedAt;
@@ -68,7 +75,12 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
     }
 
     private async Task<(SqlReading Reading, int Version)> AskAsync(
-        Session session, PostmasterPidFile? running, Instant askedAt, TimeSpan left, CancellationToken timeout)
+        Session session,
+        PostmasterPidFile? running,
+        Instant askedAt,
+        TimeSpan left,
+        CancellationToken timeout
+    )
     {
         try
         {
@@ -78,7 +90,10 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
             var remembered = timelines.Remember(reading);
             return hasReceiver
                 ? (remembered, version)
-                : (await timelines.CompleteAsync(remembered, running, askedAt + left, timeout).ConfigureAwait(false), version);
+                : (
+                    await timelines.CompleteAsync(remembered, running, askedAt + left, timeout).ConfigureAwait(false),
+                    version
+                );
         }
         catch (PostgresException e) when (e.SqlState == CannotConnectNow)
         {
@@ -105,8 +120,13 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
             Abandon(session);
             return (new SqlReading.Unknown("no answer in time"), 0);
         }
-        catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException or InvalidOperationException
-            or ObjectDisposedException)
+        catch (Exception e)
+            when (e
+                    is IOException
+                        or System.Net.Sockets.SocketException
+                        or InvalidOperationException
+                        or ObjectDisposedException
+            )
         {
             // A broken or abandoned connection can cause several kinds of exceptions.
             Abandon(session);
@@ -115,7 +135,10 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
     }
 
     private static async Task<(SqlReading.Answered Reading, int Version, bool HasReceiver)> ReadAsync(
-        NpgsqlCommand command, Instant askedAt, CancellationToken timeout)
+        NpgsqlCommand command,
+        Instant askedAt,
+        CancellationToken timeout
+    )
     {
         var row = await command.ExecuteReaderAsync(timeout).ConfigureAwait(false);
         await using (row.ConfigureAwait(false))
@@ -162,30 +185,35 @@ internal sealed class PostgresProbe(PostgresConnections connections, LoginCompla
         /// Do not close it while the driver cancels a call on it. The driver would find its buffers gone, on a timer's thread, and that would
         /// end the whole process.
         /// </remarks>
-        public void CloseInBackground(Task pending) => _ = Task.Run(async () =>
-        {
-            try
+        public void CloseInBackground(Task pending) =>
+            _ = Task.Run(async () =>
             {
-                await pending.ConfigureAwait(false);
-                if (_connection is { } connection)
+                try
                 {
-                    await connection.DisposeAsync().ConfigureAwait(false);
-                }
+                    await pending.ConfigureAwait(false);
+                    if (_connection is { } connection)
+                    {
+                        await connection.DisposeAsync().ConfigureAwait(false);
+                    }
 
-                await source.DisposeAsync().ConfigureAwait(false);
-            }
-            catch (Exception e) when (e is NpgsqlException or IOException or InvalidOperationException
-                or System.Net.Sockets.SocketException)
-            {
-            }
-        });
+                    await source.DisposeAsync().ConfigureAwait(false);
+                }
+                catch (Exception e)
+                    when (e
+                            is NpgsqlException
+                                or IOException
+                                or InvalidOperationException
+                                or System.Net.Sockets.SocketException
+                    ) { }
+            });
     }
 }
 
 /// <summary>Errors of the database driver as one line.</summary>
 internal static class SqlErrors
 {
-    public static string Describe(NpgsqlException e) => e is PostgresException server
-        ? $"{server.SqlState}: {server.MessageText}"
-        : e.InnerException is { } inner ? $"{e.Message} ({inner.Message})" : e.Message;
+    public static string Describe(NpgsqlException e) =>
+        e is PostgresException server ? $"{server.SqlState}: {server.MessageText}"
+        : e.InnerException is { } inner ? $"{e.Message} ({inner.Message})"
+        : e.Message;
 }

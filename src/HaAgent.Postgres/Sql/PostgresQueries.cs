@@ -80,7 +80,8 @@ internal static class PostgresQueries
     /// <summary>Reserves WAL at once, so that nothing that a member needs is removed before it connects.</summary>
     public const string CreatePhysicalSlot = "SELECT pg_create_physical_replication_slot(($1::text)::name, true)::text";
 
-    public const string CreateLogicalSlot = "SELECT pg_create_logical_replication_slot(($1::text)::name, ($2::text)::name)::text";
+    public const string CreateLogicalSlot =
+        "SELECT pg_create_logical_replication_slot(($1::text)::name, ($2::text)::name)::text";
 
     /// <summary>Of a running primary: slots by their names, separated by commas.</summary>
     public const string SlotsOfLeader = """
@@ -156,7 +157,8 @@ internal static class PostgresQueries
 
     /// <summary>All lines of <c>pg_hba.conf</c>, read at this moment, and whether the server would refuse the whole file for them.</summary>
     /// <remarks>A rule that can never match (<c>hostssl</c> without TLS) has an error and is taken all the same: it has a type then.</remarks>
-    public const string HbaLines = "SELECT line_number, error, type IS NULL FROM pg_hba_file_rules ORDER BY line_number";
+    public const string HbaLines =
+        "SELECT line_number, error, type IS NULL FROM pg_hba_file_rules ORDER BY line_number";
 
     /// <summary>What applies at this moment, without what the server reports of itself.</summary>
     public const string Settings = "SELECT name, setting, unit FROM pg_settings WHERE context <> 'internal'";

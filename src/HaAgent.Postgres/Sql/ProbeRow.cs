@@ -18,7 +18,9 @@ internal static class ProbeRow
         var inRecovery = row.GetBoolean(0);
         var ofControlFile = Tli(row, 4);
         var timeline = inRecovery
-            ? Tli(row, 3) is { IsKnown: true } received ? received : Later(ofControlFile, Tli(row, 5))
+            ? Tli(row, 3) is { IsKnown: true } received
+                ? received
+                : Later(ofControlFile, Tli(row, 5))
             : new(uint.Parse(row.GetString(1), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
         var restoreCommand = row.GetString(12);
         var streaming = !row.IsDBNull(11) && row.GetString(11) == "streaming";
@@ -34,9 +36,11 @@ internal static class ProbeRow
             ReplayedAt = Moment(row, 9),
             ReplayPaused = row.GetBoolean(10),
             ReplaysOwnWal = row.GetBoolean(20),
-            ReplicationState = !inRecovery
-                ? null
-                : streaming ? "streaming" : restoreCommand.Length > 0 ? "in archive recovery" : null,
+            ReplicationState =
+                !inRecovery ? null
+                : streaming ? "streaming"
+                : restoreCommand.Length > 0 ? "in archive recovery"
+                : null,
             RestoreCommand = restoreCommand.Length > 0 ? restoreCommand : null,
             PostmasterStartTime = Moment(row, 13),
             CheckpointOnCurrentTimeline = !inRecovery && ofControlFile == timeline,
@@ -51,14 +55,15 @@ internal static class ProbeRow
 
     private static ImmutableArray<WalSender> Senders(DbDataReader row, int column) =>
         Rows(row, column, entry => new WalSender(
-        entry[0].GetInt32(),
-        Text(entry[1]) ?? "",
-        Text(entry[2]) ?? "",
-        Text(entry[3]),
-        Text(entry[4]) ?? "",
-        Text(entry[5]) ?? "",
-        entry[6].ValueKind == JsonValueKind.Number ? entry[6].GetInt32() : 0,
-        Position(entry[7]))
+            entry[0].GetInt32(),
+            Text(entry[1]) ?? "",
+            Text(entry[2]) ?? "",
+            Text(entry[3]),
+            Text(entry[4]) ?? "",
+            Text(entry[5]) ?? "",
+            entry[6].ValueKind == JsonValueKind.Number ? entry[6].GetInt32() : 0,
+            Position(entry[7])
+        )
         {
             Written = Position(entry[8]),
             Replayed = Position(entry[9]),
@@ -67,19 +72,21 @@ internal static class ProbeRow
 
     private static ImmutableArray<SlotReading> Slots(DbDataReader row, int column) =>
         Rows(row, column, entry => new SlotReading(
-        Text(entry[0]) ?? "",
-        IsPhysical: Text(entry[1]) == "physical",
-        Active: entry[2].GetBoolean(),
-        Restart: Position(entry[3]),
-        ConfirmedFlush: Position(entry[4]),
-        HasXmin: entry[5].GetBoolean(),
-        Database: Text(entry[6]),
-        Plugin: Text(entry[7]),
-        IsLost: Text(entry[8]) == "lost")
+            Text(entry[0]) ?? "",
+            IsPhysical: Text(entry[1]) == "physical",
+            Active: entry[2].GetBoolean(),
+            Restart: Position(entry[3]),
+            ConfirmedFlush: Position(entry[4]),
+            HasXmin: entry[5].GetBoolean(),
+            Database: Text(entry[6]),
+            Plugin: Text(entry[7]),
+            IsLost: Text(entry[8]) == "lost"
+        )
         {
             CatalogXmin = Text(entry[9]) is { } xid ? uint.Parse(xid, CultureInfo.InvariantCulture) : null,
             IsFailover = entry[10].ValueKind == JsonValueKind.True,
-            BlocksSynchronization = entry[10].ValueKind == JsonValueKind.True && entry[11].ValueKind == JsonValueKind.True,
+            BlocksSynchronization =
+                entry[10].ValueKind == JsonValueKind.True && entry[11].ValueKind == JsonValueKind.True,
         });
 
     private static ImmutableArray<T> Rows<T>(DbDataReader row, int column, Func<JsonElement, T> read)

@@ -45,7 +45,11 @@ internal sealed class ReplicaTimeline(ReplayTimeline replay, LoginComplaint refu
     /// <param name="deadline">Of the whole probe. Half of what is left of it is for this; without an answer the reading stays as it is.</param>
     /// <param name="stop">The probe is given up.</param>
     public async Task<SqlReading.Answered> CompleteAsync(
-        SqlReading.Answered reading, PostmasterPidFile? running, Instant deadline, CancellationToken stop)
+        SqlReading.Answered reading,
+        PostmasterPidFile? running,
+        Instant deadline,
+        CancellationToken stop
+    )
     {
         var within = (deadline - Instant.Now(clock)) / 2;
         if (within < LeastTime || !IsToAsk(reading))
@@ -81,7 +85,9 @@ internal sealed class ReplicaTimeline(ReplayTimeline replay, LoginComplaint refu
     {
         lock (_gate)
         {
-            return reading.InRecovery && reading.Replayed.IsKnown && Instant.Now(clock) >= _notBefore
+            return reading.InRecovery
+                && reading.Replayed.IsKnown
+                && Instant.Now(clock) >= _notBefore
                 && (_server != reading.PostmasterStartTime || _askedAt != reading.Replayed);
         }
     }

@@ -34,7 +34,8 @@ internal static partial class ReplicationSlots
             {
                 // Somebody was faster; the goal holds.
             }
-            catch (PostgresException e) when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or NotInPrerequisiteState)
+            catch (PostgresException e)
+                when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or NotInPrerequisiteState)
             {
                 // The WAL that it needs is gone. Without it, the next comparison finds that a new copy is needed.
                 await session.GoOnAfterErrorAsync().ConfigureAwait(false);
@@ -51,20 +52,32 @@ internal static partial class ReplicationSlots
         return problems.Count == 0 ? null : string.Join("; ", problems);
     }
 
-    private static Task<List<object?[]>> ChangeAsync(SqlSession session, SlotChange change) => change switch
-    {
-        SlotChange.CreatePhysical create => session.QueryAsync(PostgresQueries.CreatePhysicalSlot, create.Name),
-        SlotChange.CreateLogical create => session.QueryAsync(PostgresQueries.CreateLogicalSlot, create.Name, create.Plugin),
-        SlotChange.Drop drop => session.QueryAsync(PostgresQueries.DropSlot, drop.Name),
-        SlotChange.Advance advance =>
-            session.QueryAsync(PostgresQueries.AdvanceSlot, advance.Name, advance.To.ToString()),
-        SlotChange.AdvanceLogical advance => session.QueryAsync(PostgresQueries.AdvanceLogicalSlot, advance.Name, advance.To.ToString()),
-        _ => throw new System.Diagnostics.UnreachableException(),
-    };
+    private static Task<List<object?[]>> ChangeAsync(SqlSession session, SlotChange change) =>
+        change switch
+        {
+            SlotChange.CreatePhysical create => session.QueryAsync(PostgresQueries.CreatePhysicalSlot, create.Name),
+            SlotChange.CreateLogical create => session.QueryAsync(
+                PostgresQueries.CreateLogicalSlot,
+                create.Name,
+                create.Plugin
+            ),
+            SlotChange.Drop drop => session.QueryAsync(PostgresQueries.DropSlot, drop.Name),
+            SlotChange.Advance advance => session.QueryAsync(
+                PostgresQueries.AdvanceSlot,
+                advance.Name,
+                advance.To.ToString()
+            ),
+            SlotChange.AdvanceLogical advance => session.QueryAsync(
+                PostgresQueries.AdvanceLogicalSlot,
+                advance.Name,
+                advance.To.ToString()
+            ),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
 
     private static bool IsDone(SlotChange change, string state) =>
         (change is SlotChange.CreatePhysical or SlotChange.CreateLogical && state == AlreadyExists)
-            || (change is SlotChange.Drop && state == DoesNotExist);
+        || (change is SlotChange.Drop && state == DoesNotExist);
 
     [GeneratedRegex("^[a-z0-9_]{1,63}$")]
     private static partial Regex ValidName();

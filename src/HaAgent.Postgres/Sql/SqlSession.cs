@@ -13,8 +13,12 @@ internal sealed class SqlSession : IAsyncDisposable
     private readonly CancellationToken _stop;
 
     private SqlSession(
-        NpgsqlDataSource source, NpgsqlConnection connection, CancellationTokenSource deadline,
-            CancellationTokenSource either, CancellationToken stop)
+        NpgsqlDataSource source,
+        NpgsqlConnection connection,
+        CancellationTokenSource deadline,
+        CancellationTokenSource either,
+        CancellationToken stop
+    )
     {
         _source = source;
         _connection = connection;
@@ -27,18 +31,24 @@ internal sealed class SqlSession : IAsyncDisposable
     /// <exception cref="NpgsqlException">No connection.</exception>
     /// <exception cref="TimeoutException">None in time.</exception>
     public static async Task<SqlSession> OpenAsync(
-        NpgsqlDataSource source, TimeProvider clock, TimeSpan timeout, CancellationToken stop)
+        NpgsqlDataSource source,
+        TimeProvider clock,
+        TimeSpan timeout,
+        CancellationToken stop
+    )
     {
         var deadline = new CancellationTokenSource(timeout, clock);
         var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         var session = new SqlSession(source, source.CreateConnection(), deadline, either, stop);
         try
         {
-            await session.BoundedAsync(async token =>
-            {
-                await session._connection.OpenAsync(token).ConfigureAwait(false);
-                return true;
-            }).ConfigureAwait(false);
+            await session
+                .BoundedAsync(async token =>
+                {
+                    await session._connection.OpenAsync(token).ConfigureAwait(false);
+                    return true;
+                })
+                .ConfigureAwait(false);
             return session;
         }
         catch
@@ -48,51 +58,54 @@ internal sealed class SqlSession : IAsyncDisposable
         }
     }
 
-    public Task<int> ExecuteAsync(string sql, params string[] parameters) => BoundedAsync(async token =>
-    {
-        var command = Command(sql, parameters);
-        await using (command.ConfigureAwait(false))
+    public Task<int> ExecuteAsync(string sql, params string[] parameters) =>
+        BoundedAsync(async token =>
         {
-            return await command.ExecuteNonQueryAsync(token).ConfigureAwait(false);
-        }
-    });
+            var command = Command(sql, parameters);
+            await using (command.ConfigureAwait(false))
+            {
+                return await command.ExecuteNonQueryAsync(token).ConfigureAwait(false);
+            }
+        });
 
     /// <summary>All rows; a null of the database is null.</summary>
-    public Task<List<object?[]>> QueryAsync(string sql, params string[] parameters) => BoundedAsync(async token =>
-    {
-        var rows = new List<object?[]>();
-        var command = Command(sql, parameters);
-        await using (command.ConfigureAwait(false))
+    public Task<List<object?[]>> QueryAsync(string sql, params string[] parameters) =>
+        BoundedAsync(async token =>
         {
-            var reader = await command.ExecuteReaderAsync(token).ConfigureAwait(false);
-            await using (reader.ConfigureAwait(false))
+            var rows = new List<object?[]>();
+            var command = Command(sql, parameters);
+            await using (command.ConfigureAwait(false))
             {
-                while (await reader.ReadAsync(token).ConfigureAwait(false))
+                var reader = await command.ExecuteReaderAsync(token).ConfigureAwait(false);
+                await using (reader.ConfigureAwait(false))
                 {
-                    var row = new object[reader.FieldCount];
-                    reader.GetValues(row);
-                    rows.Add([.. row.Select(value => value is DBNull ? null : value)]);
+                    while (await reader.ReadAsync(token).ConfigureAwait(false))
+                    {
+                        var row = new object[reader.FieldCount];
+                        reader.GetValues(row);
+                        rows.Add([.. row.Select(value => value is DBNull ? null : value)]);
+                    }
                 }
             }
-        }
 
-        return rows;
-    });
+            return rows;
+        });
 
     /// <summary>
     /// After an error that PostgreSQL counts as one of the system, such as a missing file, Npgsql gives the connection up. Most of them are of one statement
     /// alone.
     /// </summary>
-    public Task GoOnAfterErrorAsync() => BoundedAsync(async token =>
-    {
-        if (_connection.State != ConnectionState.Open)
+    public Task GoOnAfterErrorAsync() =>
+        BoundedAsync(async token =>
         {
-            await _connection.CloseAsync().ConfigureAwait(false);
-            await _connection.OpenAsync(token).ConfigureAwait(false);
-        }
+            if (_connection.State != ConnectionState.Open)
+            {
+                await _connection.CloseAsync().ConfigureAwait(false);
+                await _connection.OpenAsync(token).ConfigureAwait(false);
+            }
 
-        return true;
-    });
+            return true;
+        });
 
     public async ValueTask DisposeAsync()
     {
@@ -123,8 +136,8 @@ internal sealed class SqlSession : IAsyncDisposable
         {
             throw new TimeoutException("PostgreSQL did not answer in time");
         }
-        catch (Exception e) when (e is InvalidOperationException or ObjectDisposedException
-            or System.Net.Sockets.SocketException)
+        catch (Exception e)
+            when (e is InvalidOperationException or ObjectDisposedException or System.Net.Sockets.SocketException)
         {
             // What a broken connection may show instead of its own kind of error.
             throw new NpgsqlException(e.Message, e);

@@ -13,8 +13,22 @@ internal sealed class RevocationList
     private readonly byte[] _signature;
     private readonly HashSet<string> _serials;
 
-    private RevocationList(byte[] signed, byte[] issuer, string algorithm, byte[] signature, HashSet<string> serials, DateTimeOffset nextUpdate) =>
-        (_signed, _issuer, _algorithm, _signature, _serials, NextUpdate) = (signed, issuer, algorithm, signature, serials, nextUpdate);
+    private RevocationList(
+        byte[] signed,
+        byte[] issuer,
+        string algorithm,
+        byte[] signature,
+        HashSet<string> serials,
+        DateTimeOffset nextUpdate
+    ) =>
+        (_signed, _issuer, _algorithm, _signature, _serials, NextUpdate) = (
+            signed,
+            issuer,
+            algorithm,
+            signature,
+            serials,
+            nextUpdate
+        );
 
     /// <summary>When it is to be replaced at the latest; far away when it does not say.</summary>
     public DateTimeOffset NextUpdate { get; }
@@ -40,7 +54,8 @@ internal sealed class RevocationList
             ReadTime(list); // since when it is in force
             var nextUpdate = list.HasData && IsTime(list.PeekTag()) ? ReadTime(list) : DateTimeOffset.MaxValue;
             var serials = new HashSet<string>(StringComparer.Ordinal);
-            var revoked = list.HasData && list.PeekTag().HasSameClassAndValue(Asn1Tag.Sequence) ? list.ReadSequence() : null;
+            var revoked =
+                list.HasData && list.PeekTag().HasSameClassAndValue(Asn1Tag.Sequence) ? list.ReadSequence() : null;
             while (revoked?.HasData == true)
             {
                 serials.Add(Convert.ToHexString(revoked.ReadSequence().ReadIntegerBytes().Span));
@@ -59,11 +74,14 @@ internal sealed class RevocationList
     /// A list with another kind of signature (EdDSA, RSA-PSS with any length of salt) is accepted without that check. The operator has put the
     /// file there, and without it the agent could not connect to a server that replication can reach.
     /// </remarks>
-    public bool IsFrom(X509Certificate2 issuer) => _issuer.AsSpan().SequenceEqual(issuer.SubjectName.RawData) && IsSignedBy(issuer);
+    public bool IsFrom(X509Certificate2 issuer) =>
+        _issuer.AsSpan().SequenceEqual(issuer.SubjectName.RawData) && IsSignedBy(issuer);
 
-    public bool Names(X509Certificate2 certificate) => _serials.Contains(Convert.ToHexString(certificate.SerialNumberBytes.Span));
+    public bool Names(X509Certificate2 certificate) =>
+        _serials.Contains(Convert.ToHexString(certificate.SerialNumberBytes.Span));
 
-    private static bool IsTime(Asn1Tag tag) => tag.HasSameClassAndValue(Asn1Tag.UtcTime) || tag.HasSameClassAndValue(Asn1Tag.GeneralizedTime);
+    private static bool IsTime(Asn1Tag tag) =>
+        tag.HasSameClassAndValue(Asn1Tag.UtcTime) || tag.HasSameClassAndValue(Asn1Tag.GeneralizedTime);
 
     private static DateTimeOffset ReadTime(AsnReader reader) =>
         reader.PeekTag().HasSameClassAndValue(Asn1Tag.UtcTime) ? reader.ReadUtcTime() : reader.ReadGeneralizedTime();

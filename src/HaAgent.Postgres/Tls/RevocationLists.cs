@@ -80,7 +80,10 @@ internal sealed partial class RevocationLists
             var text = File.ReadAllText(path).AsSpan();
             while (PemEncoding.TryFind(text, out var found))
             {
-                if (text[found.Label] is Label && RevocationList.TryParse(Convert.FromBase64String(text[found.Base64Data].ToString())) is { } list)
+                if (
+                    text[found.Label] is Label
+                    && RevocationList.TryParse(Convert.FromBase64String(text[found.Base64Data].ToString())) is { } list
+                )
                 {
                     lists.Add(list);
                 }

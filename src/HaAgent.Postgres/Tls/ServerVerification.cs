@@ -11,13 +11,20 @@ namespace HaAgent.Postgres.Tls;
 /// </remarks>
 /// <param name="RootFile"><c>sslrootcert</c>; <c>system</c>: whom the operating system trusts.</param>
 /// <param name="ChecksName"><c>verify-full</c>.</param>
-internal sealed record ServerVerification(string RootFile, bool ChecksName, string? RevocationFile, string? RevocationDirectory)
+internal sealed record ServerVerification(
+    string RootFile,
+    bool ChecksName,
+    string? RevocationFile,
+    string? RevocationDirectory
+)
 {
     private const string WhomTheSystemTrusts = "system";
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
 
-    private static readonly string Home =
-        Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".postgresql");
+    private static readonly string Home = Path.Combine(
+        Environment.GetFolderPath(Environment.SpecialFolder.UserProfile),
+        ".postgresql"
+    );
 
     /// <summary>Null: whom the operating system trusts.</summary>
     public string? AuthoritiesFile => RootFile == WhomTheSystemTrusts ? null : RootFile;
@@ -28,14 +35,21 @@ internal sealed record ServerVerification(string RootFile, bool ChecksName, stri
     {
         var mode = options.GetValueOrDefault("sslmode");
         var root = options.GetValueOrDefault("sslrootcert") ?? Path.Combine(Home, "root.crt");
-        if (mode is not ("verify-ca" or "verify-full") && !(mode == "require" && (root == WhomTheSystemTrusts || File.Exists(root))))
+        if (
+            mode is not ("verify-ca" or "verify-full")
+            && !(mode == "require" && (root == WhomTheSystemTrusts || File.Exists(root)))
+        )
         {
             return null;
         }
 
         var (file, directory) = (options.GetValueOrDefault("sslcrl"), options.GetValueOrDefault("sslcrldir"));
         return new(
-            root, mode == "verify-full" || root == WhomTheSystemTrusts, file is null && directory is null ? Path.Combine(Home, "root.crl") : file, directory);
+            root,
+            mode == "verify-full" || root == WhomTheSystemTrusts,
+            file is null && directory is null ? Path.Combine(Home, "root.crl") : file,
+            directory
+        );
     }
 
     /// <summary>For <see cref="SslClientAuthenticationOptions.RemoteCertificateValidationCallback"/>.</summary>
@@ -66,16 +80,21 @@ internal sealed record ServerVerification(string RootFile, bool ChecksName, stri
         {
             throw new AuthenticationException(
                 $"the server's certificate ({certificate.Subject}) is not one that sslrootcert ({RootFile}) vouches for: "
-                + string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation.Trim())));
+                    + string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()))
+            );
         }
 
         if (ChecksName && !certificate.MatchesHostname(host))
         {
-            throw new AuthenticationException($"the server's certificate ({certificate.Subject}) is not for the host {host}, as sslmode verify-full demands");
+            throw new AuthenticationException(
+                $"the server's certificate ({certificate.Subject}) is not for the host {host}, as sslmode verify-full demands"
+            );
         }
 
-        if (RevocationLists.Load(RevocationFile, RevocationDirectory) is { } lists
-            && lists.Objection([.. chain.ChainElements.Select(element => element.Certificate)]) is { } objection)
+        if (
+            RevocationLists.Load(RevocationFile, RevocationDirectory) is { } lists
+            && lists.Objection([.. chain.ChainElements.Select(element => element.Certificate)]) is { } objection
+        )
         {
             throw new AuthenticationException(objection);
         }

@@ -3,47 +3,84 @@ namespace HaAgent.Guarding;
 /// <summary>What is told of the guard's process. 61xx.</summary>
 internal static partial class GuardLog
 {
-    [LoggerMessage(EventId = 6101, Level = LogLevel.Information, Message = "Lease guard started (pid {Pid}, in {Took})")]
+    [LoggerMessage(
+        EventId = 6101,
+        Level = LogLevel.Information,
+        Message = "Lease guard started (pid {Pid}, in {Took})"
+    )]
     public static partial void Started(ILogger logger, int pid, TimeSpan took);
 
-    [LoggerMessage(EventId = 6102, Level = LogLevel.Information, Message = "Lease guard of the last agent goes on (pid {Pid})")]
+    [LoggerMessage(
+        EventId = 6102,
+        Level = LogLevel.Information,
+        Message = "Lease guard of the last agent goes on (pid {Pid})"
+    )]
     public static partial void Adopted(ILogger logger, int pid);
 
-    [LoggerMessage(EventId = 6103, Level = LogLevel.Error, Message = "Lease guard ended (pid {Pid}): starting another one")]
+    [LoggerMessage(
+        EventId = 6103,
+        Level = LogLevel.Error,
+        Message = "Lease guard ended (pid {Pid}): starting another one"
+    )]
     public static partial void Ended(ILogger logger, int pid);
 
-    [LoggerMessage(EventId = 6104, Level = LogLevel.Error,
-        Message = "Lease guard has not looked at its deadline for {Limit} (pid {Pid}): replacing it")]
+    [LoggerMessage(
+        EventId = 6104,
+        Level = LogLevel.Error,
+        Message = "Lease guard has not looked at its deadline for {Limit} (pid {Pid}): replacing it"
+    )]
     public static partial void Hangs(ILogger logger, int pid, TimeSpan limit);
 
-    [LoggerMessage(EventId = 6105, Level = LogLevel.Error,
-        Message = "Lease guard did not begin to watch within {Took}: trying again; without one this node will not lead")]
+    [LoggerMessage(
+        EventId = 6105,
+        Level = LogLevel.Error,
+        Message = "Lease guard did not begin to watch within {Took}: trying again; without one this node will not lead"
+    )]
     public static partial void StartFailed(ILogger logger, TimeSpan took);
 
-    [LoggerMessage(EventId = 6108, Level = LogLevel.Warning,
-        Message = "Another lease guard of this data directory was found and ended (pid {Pid}): it watched a file that is not in use")]
+    [LoggerMessage(
+        EventId = 6108,
+        Level = LogLevel.Warning,
+        Message = "Another lease guard of this data directory was found and ended (pid {Pid}): it watched a file that is not in use"
+    )]
     public static partial void OtherEnded(ILogger logger, int pid);
 
-    [LoggerMessage(EventId = 6107, Level = LogLevel.Warning,
-        Message = "haagent.guard = off: if this agent is killed or frozen, its primary stays writable after its lease has run out")]
+    [LoggerMessage(
+        EventId = 6107,
+        Level = LogLevel.Warning,
+        Message = "haagent.guard = off: if this agent is killed or frozen, its primary stays writable after its lease has run out"
+    )]
     public static partial void SwitchedOff(ILogger logger);
 
-    [LoggerMessage(EventId = 6106, Level = LogLevel.Error,
-        Message = "Lease guard could not be started: {Problem}; without one this node will not lead")]
+    [LoggerMessage(
+        EventId = 6106,
+        Level = LogLevel.Error,
+        Message = "Lease guard could not be started: {Problem}; without one this node will not lead"
+    )]
     public static partial void NotStarted(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 6109, Level = LogLevel.Information,
-        Message = "Watchdog {Device} is active: it resets this host before the lease ends, unless this agent feeds it")]
+    [LoggerMessage(
+        EventId = 6109,
+        Level = LogLevel.Information,
+        Message = "Watchdog {Device} is active: it resets this host before the lease ends, unless this agent feeds it"
+    )]
     public static partial void HostIsWatched(ILogger logger, string device);
 
     [LoggerMessage(EventId = 6110, Level = LogLevel.Information, Message = "Watchdog {Device} is stopped")]
     public static partial void HostIsReleased(ILogger logger, string device);
 
-    [LoggerMessage(EventId = 6111, Level = LogLevel.Error, Message = "Watchdog {Device} cannot be stopped, and will reset this host: {Problem}")]
+    [LoggerMessage(
+        EventId = 6111,
+        Level = LogLevel.Error,
+        Message = "Watchdog {Device} cannot be stopped, and will reset this host: {Problem}"
+    )]
     public static partial void HostWillBeReset(ILogger logger, string device, string problem);
 
-    [LoggerMessage(EventId = 6112, Level = LogLevel.Warning,
-        Message = "Watchdog device is not usable: {Problem}. This node will not lead, because watchdog.mode is 'required'. Correct it, then reload the agent")]
+    [LoggerMessage(
+        EventId = 6112,
+        Level = LogLevel.Warning,
+        Message = "Watchdog device is not usable: {Problem}. This node will not lead, because watchdog.mode is 'required'. Correct it, then reload the agent"
+    )]
     public static partial void RequiredWatchdogUnusable(ILogger logger, string problem);
 
     [LoggerMessage(EventId = 6113, Level = LogLevel.Debug, Message = "No watchdog is used: {Problem}")]

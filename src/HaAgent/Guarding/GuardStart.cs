@@ -37,7 +37,10 @@ internal sealed class GuardStart(ILogger log, string? agent = null)
         }
 
         var small = program + SmallOne;
-        var start = new ProcessStartInfo(_isItself || !File.Exists(small) ? program : small, ["guard", wordFile]) { UseShellExecute = false };
+        var start = new ProcessStartInfo(_isItself || !File.Exists(small) ? program : small, ["guard", wordFile])
+        {
+            UseShellExecute = false,
+        };
         foreach (var name in start.Environment.Keys.Where(IsAgentsOwn).ToList())
         {
             start.Environment.Remove(name);
@@ -68,7 +71,10 @@ internal sealed class GuardStart(ILogger log, string? agent = null)
     {
         using var process = Process.Start(start)!; // null is for documents that a running program opens
         GuardProcess? guard = null;
-        SpinWait.SpinUntil(() => (guard = GuardProcess.TryHold(process.Id, wordFile)) is not null || process.HasExited, ShowsItselfWithin);
+        SpinWait.SpinUntil(
+            () => (guard = GuardProcess.TryHold(process.Id, wordFile)) is not null || process.HasExited,
+            ShowsItselfWithin
+        );
         if (guard is null)
         {
             process.Kill(); // if it starts late, it would take the word from the next guard

@@ -39,7 +39,6 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
                 _keeper.Changed += value;
             }
         }
-
         remove
         {
             Watchdog.Changed -= value;
@@ -105,7 +104,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         var armed = _word.TryArm(
             Math.Max(1, deadline.Ticks * NanosecondsPerTick),
             (margin > SmallestMargin ? margin : SmallestMargin).Ticks * NanosecondsPerTick,
-            leaseId);
+            leaseId
+        );
         if (armed && leaseId != 0)
         {
             _keeper?.SpeaksForTheNode();
@@ -152,9 +152,12 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new ConfigurationException("haagent.run_dir", runDirectory,
+            throw new ConfigurationException(
+                "haagent.run_dir",
+                runDirectory,
                 $"the lease guard's deadline cannot be written there ({e.Message.TrimEnd('.')}). Make room, give its files to the user that"
-                + " runs haagent, or name another directory.");
+                    + " runs haagent, or name another directory."
+            );
         }
     }
 

@@ -36,7 +36,13 @@ internal sealed class Watchdog : IDisposable
     /// <param name="isLeftRunning">An agent that was killed may have left the device running.</param>
     /// <param name="open">Null: as the options say.</param>
     public Watchdog(
-        WatchdogOptions options, bool isLeftRunning, Func<TimeSpan> ttl, TimeProvider clock, ILogger log, Func<WatchdogOptions, WatchdogDevice>? open = null)
+        WatchdogOptions options,
+        bool isLeftRunning,
+        Func<TimeSpan> ttl,
+        TimeProvider clock,
+        ILogger log,
+        Func<WatchdogOptions, WatchdogDevice>? open = null
+    )
     {
         _options = options;
         _mayRunUnfed = isLeftRunning;
@@ -44,7 +50,12 @@ internal sealed class Watchdog : IDisposable
         _clock = clock;
         _log = log;
         _open = open ?? (asked => WatchdogDevice.Open(asked.Device, asked.IsPipe));
-        _thread = new(KeepFeeding) { IsBackground = true, Name = "haagent-watchdog", Priority = ThreadPriority.AboveNormal };
+        _thread = new(KeepFeeding)
+        {
+            IsBackground = true,
+            Name = "haagent-watchdog",
+            Priority = ThreadPriority.AboveNormal,
+        };
         TellWhetherUsable();
     }
 
@@ -54,7 +65,10 @@ internal sealed class Watchdog : IDisposable
     public bool IsActive => _device is not null;
 
     /// <summary>Why this node must not lead: a device is required, and this host has none that can be used. Null: nothing is wrong.</summary>
-    public string? Problem => _options is { Mode: WatchdogMode.Required } options && _device is null ? _failure ?? WatchdogDevice.WhyClosed(options.Device) : null;
+    public string? Problem =>
+        _options is { Mode: WatchdogMode.Required } options && _device is null
+            ? _failure ?? WatchdogDevice.WhyClosed(options.Device)
+            : null;
 
     public void Start() => _thread.Start();
 

@@ -43,7 +43,11 @@ internal partial class WatchdogDevice : IDisposable
 
         var device = new WatchdogDevice(path);
         var support = default(Support);
-        if (Control(device._file, GetSupport, ref support) == 0 && (support.Options & CanSetTimeout) != 0 && (support.Options & StopsOnlyWhenTold) != 0)
+        if (
+            Control(device._file, GetSupport, ref support) == 0
+            && (support.Options & CanSetTimeout) != 0
+            && (support.Options & StopsOnlyWhenTold) != 0
+        )
         {
             return device;
         }
@@ -53,7 +57,8 @@ internal partial class WatchdogDevice : IDisposable
     }
 
     /// <summary>Why it cannot be opened, as far as that can be told without opening it; null: no reason is known.</summary>
-    public static string? WhyClosed(string path) => Access(path, ForWriting) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
+    public static string? WhyClosed(string path) =>
+        Access(path, ForWriting) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
 
     /// <summary>A device that cannot take this time keeps the one that it had, or takes the next longer one: see <see cref="Timeout"/>.</summary>
     /// <param name="seconds">1 or more.</param>

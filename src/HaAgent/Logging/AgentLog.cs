@@ -22,10 +22,18 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     private bool _isClosed;
 
     /// <param name="placeFor">Where lines go; null: a file in the directory of the options, else standard error.</param>
-    public AgentLog(LogOptions options, TimeProvider clock, Func<LogOptions, ITextFormatter, ILogEventSink>? placeFor = null)
+    public AgentLog(
+        LogOptions options,
+        TimeProvider clock,
+        Func<LogOptions, ITextFormatter, ILogEventSink>? placeFor = null
+    )
     {
         _clock = clock;
-        _placeFor = placeFor ?? ((by, format) => by.Directory is null ? new StandardErrorSink(format, isSpare: false) : new LogFile(by, format, Tell));
+        _placeFor = placeFor
+            ?? (
+                (by, format) =>
+                    by.Directory is null ? new StandardErrorSink(format, isSpare: false) : new LogFile(by, format, Tell)
+            );
         _pipeline = Build(options, after: null, out var warning);
         Tell(warning);
     }

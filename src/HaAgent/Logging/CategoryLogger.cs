@@ -4,11 +4,13 @@ using Serilog.Events;
 namespace HaAgent.Logging;
 
 /// <summary>Gives records of one category to the current pipeline.</summary>
-internal sealed class CategoryLogger(string category, TimeProvider clock, Func<LogPipeline> pipeline) : RecordLogger(category, clock)
+internal sealed class CategoryLogger(string category, TimeProvider clock, Func<LogPipeline> pipeline)
+    : RecordLogger(category, clock)
 {
     private volatile Known? _known;
 
-    public override bool IsEnabled(LogLevel logLevel) => logLevel != LogLevel.None && InForce().Logger.IsEnabled(LogRecord.Level(logLevel));
+    public override bool IsEnabled(LogLevel logLevel) =>
+        logLevel != LogLevel.None && InForce().Logger.IsEnabled(LogRecord.Level(logLevel));
 
     protected override void Write(Func<bool, LogEvent> record)
     {
@@ -16,8 +18,7 @@ internal sealed class CategoryLogger(string category, TimeProvider clock, Func<L
         do
         {
             inForce = InForce();
-        }
-        while (!inForce.Of.TryWrite(inForce.Logger, record(inForce.Of.WritesFields)) && inForce.Of != pipeline()); // a reload has put another there
+        } while (!inForce.Of.TryWrite(inForce.Logger, record(inForce.Of.WritesFields)) && inForce.Of != pipeline()); // a reload has put another there
     }
 
     private Known InForce()

@@ -25,8 +25,11 @@ internal sealed class HeartbeatFilter(LogOptions options, LogDelivery delivery) 
             }
         }
 
-        if (options.Level >= LogLevel.Information && logEvent.Level == LogEventLevel.Information
-            && logEvent.Sentence.StartsWith("Lock owner: ", StringComparison.Ordinal))
+        if (
+            options.Level >= LogLevel.Information
+            && logEvent.Level == LogEventLevel.Information
+            && logEvent.Sentence.StartsWith("Lock owner: ", StringComparison.Ordinal)
+        )
         {
             _held = logEvent;
         }

@@ -21,8 +21,13 @@ internal sealed class JsonFormat : RecordFormat
     /// <param name="names">The attributes of a textual <c>log.format</c>; a list of them comes with the options.</param>
     public JsonFormat(LogOptions options, IEnumerable<string> names, RecordAttributes attributes)
     {
-        var wanted = options.Attributes.IsEmpty ? names.Select(name => new LogAttribute(name, name)) : options.Attributes;
-        _attributes = [.. wanted.Select(attribute => (attribute.Name, attribute.OutputKey, attributes.Find(attribute.Name)))];
+        var wanted = options.Attributes.IsEmpty
+            ? names.Select(name => new LogAttribute(name, name))
+            : options.Attributes;
+        _attributes =
+        [
+            .. wanted.Select(attribute => (attribute.Name, attribute.OutputKey, attributes.Find(attribute.Name))),
+        ];
         _staticFields = options.StaticFields;
         _showsTraces = attributes.ShowsTraces;
     }
@@ -30,8 +35,10 @@ internal sealed class JsonFormat : RecordFormat
     protected override string Render(LogEvent record)
     {
         var line = new JsonObject();
-        var own = record.Fields.Select(field => (Name: SnakeCase(field.Key), field.Value))
-            .Append((RecordAttributes.EventId, record.EventId)).ToList();
+        var own = record
+            .Fields.Select(field => (Name: SnakeCase(field.Key), field.Value))
+            .Append((RecordAttributes.EventId, record.EventId))
+            .ToList();
         foreach (var (name, key, value) in _attributes)
         {
             line[key] = Node(value is not null ? value(record) : own.Find(field => field.Name == name).Value);
@@ -58,16 +65,17 @@ internal sealed class JsonFormat : RecordFormat
     }
 
     /// <summary>Numbers stay numbers; a time span becomes seconds.</summary>
-    private static JsonNode? Node(object? value) => value switch
-    {
-        null => null,
-        bool flag => flag,
-        int number => number,
-        long number => number,
-        double number when double.IsFinite(number) => number,
-        TimeSpan span => span.TotalSeconds,
-        _ => Convert.ToString(value, CultureInfo.InvariantCulture),
-    };
+    private static JsonNode? Node(object? value) =>
+        value switch
+        {
+            null => null,
+            bool flag => flag,
+            int number => number,
+            long number => number,
+            double number when double.IsFinite(number) => number,
+            TimeSpan span => span.TotalSeconds,
+            _ => Convert.ToString(value, CultureInfo.InvariantCulture),
+        };
 
     /// <summary><c>RuleId</c> and <c>ruleId</c> become <c>rule_id</c>.</summary>
     private static string SnakeCase(string name)

@@ -7,8 +7,13 @@ namespace HaAgent.Logging;
 /// <param name="place">Throws when it does not take a record.</param>
 /// <param name="spare">Where records go that could not be written to the place; null: nowhere.</param>
 /// <param name="beforeFirst">Returns when the first record may be written.</param>
-internal sealed class LogDelivery(ILogEventSink place, ILogEventSink? spare, LostRecords lost, TimeProvider clock, Action beforeFirst)
-    : ILogEventSink, IDisposable
+internal sealed class LogDelivery(
+    ILogEventSink place,
+    ILogEventSink? spare,
+    LostRecords lost,
+    TimeProvider clock,
+    Action beforeFirst
+) : ILogEventSink, IDisposable
 {
     private Action? _beforeFirst = beforeFirst; // set to null afterwards, because it refers to the previous pipeline
     private string? _problem;
@@ -61,19 +66,18 @@ internal sealed class LogDelivery(ILogEventSink place, ILogEventSink? spare, Los
             return;
         }
 
-        LoggingLog.Lost(
-            new OwnLogger(clock, told =>
+        LoggingLog.Lost(new OwnLogger(clock, told =>
             {
                 if (TryWrite(told) is null)
                 {
                     lost.Told(count);
                 }
-            }),
-            count);
+            }), count);
     }
 
     /// <summary>Messages about the log itself do not go through the queue.</summary>
-    private sealed class OwnLogger(TimeProvider clock, Action<LogEvent> write) : RecordLogger(LoggingLog.Category, clock)
+    private sealed class OwnLogger(TimeProvider clock, Action<LogEvent> write)
+        : RecordLogger(LoggingLog.Category, clock)
     {
         public override bool IsEnabled(LogLevel logLevel) => true;
 

@@ -15,7 +15,9 @@ namespace HaAgent.Logging;
 /// </remarks>
 /// <param name="options">With a directory.</param>
 /// <param name="tell">Writes messages about the file to the log. It must not wait for this sink.</param>
-internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<string> tell) : ILogEventSink, IDisposable
+internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<string> tell)
+    : ILogEventSink,
+        IDisposable
 {
     private readonly string _path = Path.Join(options.Directory, "patroni.log");
     private readonly RenderedLine _line = new();
@@ -123,7 +125,12 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
 
         try
         {
-            using var reader = File.OpenHandle(_path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            using var reader = File.OpenHandle(
+                _path,
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite | FileShare.Delete
+            );
             var last = new byte[1];
             return RandomAccess.Read(reader, last, _length - 1) == 1 && last[0] != '\n';
         }
@@ -157,8 +164,10 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
             if (!_isRotationRefused)
             {
                 _isRotationRefused = true;
-                tell($"{_path} cannot be rotated and grows beyond log.file_size ({e.Message.TrimEnd('.')}): "
-                    + "let the agent's user rename files in log.dir");
+                tell(
+                    $"{_path} cannot be rotated and grows beyond log.file_size ({e.Message.TrimEnd('.')}): "
+                        + "let the agent's user rename files in log.dir"
+                );
             }
 
             return;

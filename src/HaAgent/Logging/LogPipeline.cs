@@ -22,7 +22,14 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     /// <param name="place">Writes the lines, on the pipeline's own thread. It may block there without an effect on others.</param>
     /// <param name="lost">Counts the records that <paramref name="place"/> could not write.</param>
     /// <param name="after">The pipeline whose last line must be written before the first line of this one; null: none.</param>
-    public LogPipeline(LogOptions options, ITextFormatter format, ILogEventSink place, LostRecords lost, TimeProvider clock, LogPipeline? after)
+    public LogPipeline(
+        LogOptions options,
+        ITextFormatter format,
+        ILogEventSink place,
+        LostRecords lost,
+        TimeProvider clock,
+        LogPipeline? after
+    )
     {
         Options = options;
         _lost = lost;
@@ -31,7 +38,10 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         _logger = Levels(options)
             .WriteTo.Async(
                 queue => queue.Sink(new HeartbeatFilter(options, delivery)),
-                options.MaxQueueSize, blockWhenFull: false, monitor: this)
+                options.MaxQueueSize,
+                blockWhenFull: false,
+                monitor: this
+            )
             .CreateLogger();
         lost.Watch(this);
     }
@@ -52,9 +62,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     void IAsyncLogEventSinkMonitor.StartMonitoring(IAsyncLogEventSinkInspector inspector) => _queue = inspector;
 
     /// <summary>Its queue can still be read, so records that were dropped before are still counted.</summary>
-    void IAsyncLogEventSinkMonitor.StopMonitoring(IAsyncLogEventSinkInspector inspector)
-    {
-    }
+    void IAsyncLogEventSinkMonitor.StopMonitoring(IAsyncLogEventSinkInspector inspector) { }
 
     /// <summary>Leaves a record in the queue, or counts it as dropped when there is no room.</summary>
     /// <param name="logger">Of this pipeline.</param>

@@ -20,11 +20,19 @@ internal static class LogRecord
 
     /// <param name="withFields">Whether the format writes the values behind the sentence.</param>
     public static LogEvent From<TState>(
-        DateTimeOffset at, LogLevel level, string category, EventId id, TState state, Exception? exception,
-        Func<TState, Exception?, string> formatter, bool withFields)
+        DateTimeOffset at,
+        LogLevel level,
+        string category,
+        EventId id,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter,
+        bool withFields
+    )
     {
         // Messages quote text from outside. Indented, a line of such text cannot pass for a record of its own.
-        var message = PrintableText.Escape(formatter(state, exception), keep: "\n\t")
+        var message = PrintableText
+            .Escape(formatter(state, exception), keep: "\n\t")
             .Replace("\n", "\n    ", StringComparison.Ordinal);
         List<LogEventProperty> properties =
         [
@@ -41,15 +49,16 @@ internal static class LogRecord
         return new(at, Level(level), exception, new MessageTemplate(message, [new TextToken(message)]), properties);
     }
 
-    public static LogEventLevel Level(LogLevel level) => level switch
-    {
-        LogLevel.Critical or LogLevel.None => LogEventLevel.Fatal,
-        LogLevel.Error => LogEventLevel.Error,
-        LogLevel.Warning => LogEventLevel.Warning,
-        LogLevel.Information => LogEventLevel.Information,
-        LogLevel.Debug => LogEventLevel.Debug,
-        _ => LogEventLevel.Verbose,
-    };
+    public static LogEventLevel Level(LogLevel level) =>
+        level switch
+        {
+            LogLevel.Critical or LogLevel.None => LogEventLevel.Fatal,
+            LogLevel.Error => LogEventLevel.Error,
+            LogLevel.Warning => LogEventLevel.Warning,
+            LogLevel.Information => LogEventLevel.Information,
+            LogLevel.Debug => LogEventLevel.Debug,
+            _ => LogEventLevel.Verbose,
+        };
 
     extension(LogEvent happened)
     {
@@ -64,7 +73,8 @@ internal static class LogRecord
         public string ThreadName => (string)Value(happened, ThreadNameName)!;
 
         /// <summary>The values behind the sentence, by the names they have in its template; empty where the format has no room for them.</summary>
-        public KeyValuePair<string, object?>[] Fields => (KeyValuePair<string, object?>[]?)Value(happened, FieldsName) ?? [];
+        public KeyValuePair<string, object?>[] Fields =>
+            (KeyValuePair<string, object?>[]?)Value(happened, FieldsName) ?? [];
     }
 
     private static object? Value(LogEvent happened, string name) =>

@@ -7,17 +7,18 @@ internal static class LoggerNames
     public const string Heartbeat = "HaAgent.Heartbeat";
 
     /// <returns>A category prefix; null for names that mean nothing here.</returns>
-    public static string? Category(string logger) => logger switch
-    {
-        "patroni" => "HaAgent",
-        "patroni.__main__" => Heartbeat,
-        "patroni.ha" => "HaAgent.Loop",
-        "patroni.api" => "HaAgent.Rest",
-        "patroni.dcs" or "patroni.dcs.etcd" or "patroni.dcs.etcd3" => "HaAgent.Dcs",
-        "patroni.postgresql" => "HaAgent.Postgres",
-        "patroni.postmaster" or "patroni.postgresql.postmaster" => "HaAgent.Postgres.Postmaster",
-        "urllib3" => "HaAgent.Peers",
-        _ when logger.StartsWith("HaAgent", StringComparison.Ordinal) => logger,
-        _ => null,
-    };
+    public static string? Category(string logger) =>
+        logger switch
+        {
+            "patroni" => "HaAgent",
+            "patroni.__main__" => Heartbeat,
+            "patroni.ha" => "HaAgent.Loop",
+            "patroni.api" => "HaAgent.Rest",
+            "patroni.dcs" or "patroni.dcs.etcd" or "patroni.dcs.etcd3" => "HaAgent.Dcs",
+            "patroni.postgresql" => "HaAgent.Postgres",
+            "patroni.postmaster" or "patroni.postgresql.postmaster" => "HaAgent.Postgres.Postmaster",
+            "urllib3" => "HaAgent.Peers",
+            _ when logger.StartsWith("HaAgent", StringComparison.Ordinal) => logger,
+            _ => null,
+        };
 }

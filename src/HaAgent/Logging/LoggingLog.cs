@@ -8,8 +8,11 @@ internal static partial class LoggingLog
     [LoggerMessage(EventId = 6201, Level = LogLevel.Warning, Message = "QueueHandler has lost {Count} log records")]
     public static partial void Lost(ILogger logger, long count);
 
-    [LoggerMessage(EventId = 6202, Level = LogLevel.Error,
-        Message = "The log cannot be written ({Problem}): until it can, this is where it goes. Make room, or correct log.dir and reload")]
+    [LoggerMessage(
+        EventId = 6202,
+        Level = LogLevel.Error,
+        Message = "The log cannot be written ({Problem}): until it can, this is where it goes. Make room, or correct log.dir and reload"
+    )]
     public static partial void CannotBeWritten(ILogger logger, string problem);
 
     [LoggerMessage(EventId = 6203, Level = LogLevel.Warning, Message = "{Notice}")]

@@ -8,7 +8,8 @@ internal sealed class PlainFormat : RecordFormat
     private readonly List<Func<LogEvent, string>> _pieces;
     private readonly bool _showsTraces;
 
-    private PlainFormat(List<Func<LogEvent, string>> pieces, bool showsTraces) => (_pieces, _showsTraces) = (pieces, showsTraces);
+    private PlainFormat(List<Func<LogEvent, string>> pieces, bool showsTraces) =>
+        (_pieces, _showsTraces) = (pieces, showsTraces);
 
     /// <returns>Null when it names what a record does not have.</returns>
     public static PlainFormat? From(PrintfText text, RecordAttributes attributes) =>

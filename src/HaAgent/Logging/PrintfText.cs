@@ -19,9 +19,11 @@ internal sealed partial class PrintfText
         foreach (Match match in Piece().Matches(format))
         {
             read += match.Length;
-            text._parts.Add(match.Groups["name"].Success
-                ? new(match.Groups["name"].Value, Conversion.From(match))
-                : new(null, default, match.Value == "%%" ? "%" : match.Value));
+            text._parts.Add(
+                match.Groups["name"].Success
+                    ? new(match.Groups["name"].Value, Conversion.From(match))
+                    : new(null, default, match.Value == "%%" ? "%" : match.Value)
+            );
         }
 
         return read == format.Length ? text : null;
@@ -50,7 +52,9 @@ internal sealed partial class PrintfText
         return bound;
     }
 
-    [GeneratedRegex(@"\G(?:[^%]+|%%|%\((?<name>\w+)\)(?<flags>[-+ #0]*)(?<width>\d{1,3})?(?:\.(?<precision>\d{1,2}))?(?<kind>[sdif]))")]
+    [GeneratedRegex(
+        @"\G(?:[^%]+|%%|%\((?<name>\w+)\)(?<flags>[-+ #0]*)(?<width>\d{1,3})?(?:\.(?<precision>\d{1,2}))?(?<kind>[sdif]))"
+    )]
     private static partial Regex Piece();
 
     private readonly record struct Part(string? Name, Conversion Conversion, string Literal = "");
@@ -58,26 +62,31 @@ internal sealed partial class PrintfText
     /// <summary>What stands behind the name: <c>-8s</c> pads on the right, <c>03d</c> with zeros, <c>.3f</c> rounds.</summary>
     private readonly record struct Conversion(string Flags, int Width, int? Precision, char Kind)
     {
-        public static Conversion From(Match match) => new(
-            match.Groups["flags"].Value,
-            Number(match.Groups["width"]) ?? 0,
-            Number(match.Groups["precision"]),
-            match.Groups["kind"].Value[0]);
+        public static Conversion From(Match match) =>
+            new(
+                match.Groups["flags"].Value,
+                Number(match.Groups["width"]) ?? 0,
+                Number(match.Groups["precision"]),
+                match.Groups["kind"].Value[0]
+            );
 
         public string Apply(object value)
         {
             var text = (Kind, value) switch
             {
-                ('f', int or double) => Convert.ToDouble(value, CultureInfo.InvariantCulture)
+                ('f', int or double) => Convert
+                    .ToDouble(value, CultureInfo.InvariantCulture)
                     .ToString("F" + (Precision ?? 6), CultureInfo.InvariantCulture),
                 ('d' or 'i', double fraction) => Math.Truncate(fraction).ToString("F0", CultureInfo.InvariantCulture),
                 ('s', string all) when Precision < all.Length => all[..Precision.Value],
                 _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
             };
-            return Flags.Contains('-', StringComparison.Ordinal) ? text.PadRight(Width)
+            return Flags.Contains('-', StringComparison.Ordinal)
+                ? text.PadRight(Width)
                 : text.PadLeft(Width, Flags.Contains('0', StringComparison.Ordinal) && Kind != 's' ? '0' : ' ');
         }
 
-        private static int? Number(Group group) => group.Success ? int.Parse(group.ValueSpan, CultureInfo.InvariantCulture) : null;
+        private static int? Number(Group group) =>
+            group.Success ? int.Parse(group.ValueSpan, CultureInfo.InvariantCulture) : null;
     }
 }

@@ -14,44 +14,48 @@ internal sealed class RecordAttributes(LogOptions options)
     public bool ShowsTraces { get; } = !options.TracebackAtDebugOnly || options.Level <= LogLevel.Debug;
 
     /// <returns>Gives a text, a whole number or a fraction; null for a name that is not known.</returns>
-    public Func<LogEvent, object>? Find(string name) => name switch
-    {
-        "asctime" => record => LogTime.Render(record.Timestamp, options.DateFormat),
-        "created" => record => (record.Timestamp - DateTimeOffset.UnixEpoch).TotalSeconds,
-        "levelname" => record => LevelName(record.Level),
-        "levelno" => record => LevelNumber(record.Level),
-        "message" => Message,
-        "msecs" => record => record.Timestamp.Millisecond,
-        "name" or "module" or "filename" or "pathname" or "funcName" => record => record.Category,
-        "lineno" => _ => 0,
-        "process" => _ => Environment.ProcessId,
-        "processName" => _ => "haagent",
-        "relativeCreated" => record => (record.Timestamp - Started).TotalMilliseconds,
-        "thread" => record => record.ThreadId,
-        "threadName" => record => record.ThreadName,
-        EventId => record => record.EventId,
-        _ => null,
-    };
+    public Func<LogEvent, object>? Find(string name) =>
+        name switch
+        {
+            "asctime" => record => LogTime.Render(record.Timestamp, options.DateFormat),
+            "created" => record => (record.Timestamp - DateTimeOffset.UnixEpoch).TotalSeconds,
+            "levelname" => record => LevelName(record.Level),
+            "levelno" => record => LevelNumber(record.Level),
+            "message" => Message,
+            "msecs" => record => record.Timestamp.Millisecond,
+            "name" or "module" or "filename" or "pathname" or "funcName" => record => record.Category,
+            "lineno" => _ => 0,
+            "process" => _ => Environment.ProcessId,
+            "processName" => _ => "haagent",
+            "relativeCreated" => record => (record.Timestamp - Started).TotalMilliseconds,
+            "thread" => record => record.ThreadId,
+            "threadName" => record => record.ThreadName,
+            EventId => record => record.EventId,
+            _ => null,
+        };
 
-    private string Message(LogEvent record) => record.Exception is null || ShowsTraces
-        ? record.Sentence
-        : $"{record.Sentence}, DETAIL: '{record.Exception.Message}'";
+    private string Message(LogEvent record) =>
+        record.Exception is null || ShowsTraces
+            ? record.Sentence
+            : $"{record.Sentence}, DETAIL: '{record.Exception.Message}'";
 
-    private static string LevelName(LogEventLevel level) => level switch
-    {
-        LogEventLevel.Fatal => "CRITICAL",
-        LogEventLevel.Error => "ERROR",
-        LogEventLevel.Warning => "WARNING",
-        LogEventLevel.Information => "INFO",
-        _ => "DEBUG",
-    };
+    private static string LevelName(LogEventLevel level) =>
+        level switch
+        {
+            LogEventLevel.Fatal => "CRITICAL",
+            LogEventLevel.Error => "ERROR",
+            LogEventLevel.Warning => "WARNING",
+            LogEventLevel.Information => "INFO",
+            _ => "DEBUG",
+        };
 
-    private static int LevelNumber(LogEventLevel level) => level switch
-    {
-        LogEventLevel.Fatal => 50,
-        LogEventLevel.Error => 40,
-        LogEventLevel.Warning => 30,
-        LogEventLevel.Information => 20,
-        _ => 10,
-    };
+    private static int LevelNumber(LogEventLevel level) =>
+        level switch
+        {
+            LogEventLevel.Fatal => 50,
+            LogEventLevel.Error => 40,
+            LogEventLevel.Warning => 30,
+            LogEventLevel.Information => 20,
+            _ => 10,
+        };
 }

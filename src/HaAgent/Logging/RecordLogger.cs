@@ -13,11 +13,18 @@ internal abstract class RecordLogger(string category, TimeProvider clock) : ILog
     public abstract bool IsEnabled(LogLevel logLevel);
 
     public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    )
     {
         if (IsEnabled(logLevel))
         {
-            Write(withFields => LogRecord.From(clock.GetUtcNow(), logLevel, Category, eventId, state, exception, formatter, withFields));
+            Write(withFields =>
+                LogRecord.From(clock.GetUtcNow(), logLevel, Category, eventId, state, exception, formatter, withFields)
+            );
         }
     }
 

@@ -30,7 +30,11 @@ internal sealed class StandardErrorSink(ITextFormatter format, bool isSpare) : I
             return;
         }
 
-        for (var written = 0; written < line.Length && Poll.Wait(Descriptor, Poll.Out, milliseconds: 0); written += Piece)
+        for (
+            var written = 0;
+            written < line.Length && Poll.Wait(Descriptor, Poll.Out, milliseconds: 0);
+            written += Piece
+        )
         {
             _stream.Write(line.AsSpan(written, Math.Min(Piece, line.Length - written)));
         }

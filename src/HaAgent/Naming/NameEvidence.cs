@@ -32,16 +32,17 @@ internal sealed record NameEvidence
     public bool IsLocalServer { get; init; }
 
     /// <summary>Silence is never evidence: the other agent may be behind a firewall, or frozen.</summary>
-    public NameOwner Owner => Answer switch
-    {
-        ApiAnswer.ThisProcess => NameOwner.ThisNode,
-        ApiAnswer.AnotherAgent => NameOwner.AnotherAgent,
-        _ when AreLeasesRecorded => NameOwner.ThisNode,
-        _ when IsListenAddress && IsApiListening => NameOwner.ThisNode,
-        ApiAnswer.Refused when IsListenAddress || IsLocalServer => NameOwner.ThisNode,
+    public NameOwner Owner =>
+        Answer switch
+        {
+            ApiAnswer.ThisProcess => NameOwner.ThisNode,
+            ApiAnswer.AnotherAgent => NameOwner.AnotherAgent,
+            _ when AreLeasesRecorded => NameOwner.ThisNode,
+            _ when IsListenAddress && IsApiListening => NameOwner.ThisNode,
+            ApiAnswer.Refused when IsListenAddress || IsLocalServer => NameOwner.ThisNode,
 
-        // At this agent's own connect_address it may be a proxy, or its own API that refuses its client certificate.
-        ApiAnswer.Unidentified when !IsConnectAddress => NameOwner.AnotherAgent,
-        _ => NameOwner.Unknown,
-    };
+            // At this agent's own connect_address it may be a proxy, or its own API that refuses its client certificate.
+            ApiAnswer.Unidentified when !IsConnectAddress => NameOwner.AnotherAgent,
+            _ => NameOwner.Unknown,
+        };
 }

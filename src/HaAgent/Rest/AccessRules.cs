@@ -36,7 +36,11 @@ internal sealed class AccessRules
         _expected is not null || _options.Tls is { VerifyClient: not ClientVerification.None };
 
     public static async Task<AccessRules> LoadAsync(
-        RestApiOptions options, TimeProvider clock, ILogger logger, CancellationToken stop)
+        RestApiOptions options,
+        TimeProvider clock,
+        ILogger logger,
+        CancellationToken stop
+    )
     {
         var members = new MemberAddresses(clock, logger);
         var allowlist = await Allowlist.LoadAsync(options.Allowlist, members, logger, stop).ConfigureAwait(false);
@@ -46,7 +50,11 @@ internal sealed class AccessRules
     /// <param name="askMembers">False for requests that must work while the list of members may be stale.</param>
     /// <returns>The refusal; null when the request may go on.</returns>
     public async ValueTask<HttpReply?> RefusalAsync(
-        RestRequest request, ClusterState? cluster, bool askMembers, CancellationToken stop)
+        RestRequest request,
+        ClusterState? cluster,
+        bool askMembers,
+        CancellationToken stop
+    )
     {
         if (_origins.IsForeign(request))
         {
@@ -54,8 +62,10 @@ internal sealed class AccessRules
         }
 
         var members = _options.AllowlistIncludeMembers && askMembers ? cluster : null;
-        if (ChecksAddress(askMembers)
-            && !await IsAllowedAsync(request.RemoteAddress, members, stop).ConfigureAwait(false))
+        if (
+            ChecksAddress(askMembers)
+            && !await IsAllowedAsync(request.RemoteAddress, members, stop).ConfigureAwait(false)
+        )
         {
             return HttpReply.Text(403, "Access is denied");
         }
@@ -64,10 +74,12 @@ internal sealed class AccessRules
     }
 
     /// <summary>What the caller may see of the dynamic configuration and, once admitted, change in it.</summary>
-    public ConfigAccess ConfigAccessOf(RestRequest request) => new(
-        SeesSecrets: RequiresCredentials && CredentialsRefusal(request) is null,
-        MayChangeCommands: IsProtected || _options.Commands.AllowsUnauthenticated || IsFromLoopback(request),
-        _options.Commands);
+    public ConfigAccess ConfigAccessOf(RestRequest request) =>
+        new(
+            SeesSecrets: RequiresCredentials && CredentialsRefusal(request) is null,
+            MayChangeCommands: IsProtected || _options.Commands.AllowsUnauthenticated || IsFromLoopback(request),
+            _options.Commands
+        );
 
     /// <summary>Checks the name under which an admitted caller has sent <c>POST /failsafe</c>.</summary>
     /// <param name="cluster">The last view of the DCS, however old; null if this process has never had one.</param>
@@ -90,7 +102,8 @@ internal sealed class AccessRules
 
         // Credentials and the allowlist also identify a leader whose source address is translated. An unprotected API
         // lets anybody block a failover with a pause, so there the check could only lock out such a leader.
-        var isAdmitted = !IsProtected
+        var isAdmitted =
+            !IsProtected
             || RequiresCredentials
             || _allowlist.IsConfigured
             || await _members.IsSourceOfAsync(request.RemoteAddress, urls, request.Stop).ConfigureAwait(false);
@@ -151,7 +164,10 @@ internal sealed class AccessRules
     }
 
     private static HttpReply Unauthorized(string text) =>
-        HttpReply.Text(401, text) with { Header = "WWW-Authenticate: Basic realm=\"Patroni\"" };
+        HttpReply.Text(401, text) with
+        {
+            Header = "WWW-Authenticate: Basic realm=\"Patroni\"",
+        };
 
     private static byte[] Digest(string header) => SHA256.HashData(Encoding.Latin1.GetBytes(header));
 }

@@ -14,7 +14,11 @@ internal sealed class Allowlist(List<IPNetwork> networks, List<string> unresolve
     public bool AdmitsEverybody => networks.Exists(network => network.PrefixLength == 0);
 
     public static async Task<Allowlist> LoadAsync(
-        ImmutableArray<string> entries, MemberAddresses resolver, ILogger logger, CancellationToken stop)
+        ImmutableArray<string> entries,
+        MemberAddresses resolver,
+        ILogger logger,
+        CancellationToken stop
+    )
     {
         var networks = new List<IPNetwork>();
         var unresolved = new List<string>();

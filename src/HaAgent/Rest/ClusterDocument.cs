@@ -10,7 +10,12 @@ namespace HaAgent.Rest;
 internal static class ClusterDocument
 {
     private static readonly string[] AsStored =
-        ["pending_restart", "pending_restart_reason", "scheduled_restart", "tags"];
+    [
+        "pending_restart",
+        "pending_restart_reason",
+        "scheduled_restart",
+        "tags",
+    ];
 
     public static byte[] Render(ClusterState cluster, string scope, HaSettings? inForce)
     {
@@ -74,9 +79,10 @@ internal static class ClusterDocument
         var stored = JsonInput.ParseObject(member.Raw, allowDuplicates: true) ?? [];
         var leads = cluster.LeaderName == member.Name && !member.Name.IsNobody;
         var role = Role(member, leads, cluster, modes);
-        var published = stored["state"] is JsonValue state && state.GetValueKind() == JsonValueKind.String
-            ? state.GetValue<string>()
-            : "";
+        var published =
+            stored["state"] is JsonValue state && state.GetValueKind() == JsonValueKind.String
+                ? state.GetValue<string>()
+                : "";
         var described = new JsonObject
         {
             ["name"] = member.Name.Value,
@@ -129,16 +135,19 @@ internal static class ClusterDocument
     }
 
     private static string Role(Member member, bool leads, ClusterState cluster, ClusterModes modes) =>
-        leads ? modes.StandbyCluster ? "standby_leader" : "leader"
-        : modes.CountsAsSynchronous(cluster.Sync, member.Name.Value) ? modes.Quorum ? "quorum_standby" : "sync_standby"
-        : "replica";
+        leads
+            ? modes.StandbyCluster
+                ? "standby_leader"
+                : "leader"
+            : modes.CountsAsSynchronous(cluster.Sync, member.Name.Value)
+                ? modes.Quorum
+                    ? "quorum_standby"
+                    : "sync_standby"
+                : "replica";
 
-    private static void AddPosition(
-        JsonObject described, string lagName, string lsnName, Lsn position, Lsn ofCluster)
+    private static void AddPosition(JsonObject described, string lagName, string lsnName, Lsn position, Lsn ofCluster)
     {
-        described[lagName] = position.IsKnown
-            ? Math.Max(0, ofCluster.AheadOf(position).Value)
-            : (JsonNode)"unknown";
+        described[lagName] = position.IsKnown ? Math.Max(0, ofCluster.AheadOf(position).Value) : (JsonNode)"unknown";
         described[lsnName] = position.IsKnown ? position.ToString() : "unknown";
     }
 

@@ -29,7 +29,8 @@ internal sealed record ClusterModes(bool Synchronous, bool Quorum, bool StandbyC
             Quorum: !standby && mode == SyncMode.Quorum,
             StandbyCluster: standby,
             Failsafe: ValueParsers.Bool(root["failsafe_mode"]) == true,
-            Pause: ValueParsers.Bool(root["pause"]) == true);
+            Pause: ValueParsers.Bool(root["pause"]) == true
+        );
     }
 
     /// <summary>The member is one of those whose confirmation a commit may wait for.</summary>

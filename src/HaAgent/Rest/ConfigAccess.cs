@@ -28,8 +28,11 @@ internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, Co
     {
         if (SecretMask.Restore(wanted, stored) is { } path)
         {
-            return HttpReply.Text(400, $"{path} contains {SecretMask.Text}, which stands for a hidden value. "
-                + "Send it back exactly as GET /config shows it, or send the real value");
+            return HttpReply.Text(
+                400,
+                $"{path} contains {SecretMask.Text}, which stands for a hidden value. "
+                    + "Send it back exactly as GET /config shows it, or send the real value"
+            );
         }
 
         if (WhyForbidden(stored, wanted) is { } why)
@@ -40,9 +43,12 @@ internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, Co
         var changed = MayChangeCommands ? "" : CommandSetting.Names(CommandSettings.Changed(stored, wanted));
         if (changed.Length > 0)
         {
-            return HttpReply.Text(403, $"{changed} can run commands or load code, so an unprotected API accepts a "
-                + "change only from loopback. Use haagentctl edit-config, or set restapi.authentication, "
-                + $"restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}");
+            return HttpReply.Text(
+                403,
+                $"{changed} can run commands or load code, so an unprotected API accepts a "
+                    + "change only from loopback. Use haagentctl edit-config, or set restapi.authentication, "
+                    + $"restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}"
+            );
         }
 
         return null;

@@ -51,7 +51,13 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
             }
 
             var written = await dcs.WriteAsync(
-                DcsRecord.Config, JsonText.Compact(merged), stored.Version, notAfter, stop).ConfigureAwait(false);
+                    DcsRecord.Config,
+                    JsonText.Compact(merged),
+                    stored.Version,
+                    notAfter,
+                    stop
+                )
+                .ConfigureAwait(false);
             if (written == WriteOutcome.Refused)
             {
                 return HttpReply.ErrorPage(409);
@@ -91,8 +97,8 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
 
         if (stored is null || !JsonNode.DeepEquals(stored, given))
         {
-            var written = await dcs.WriteAsync(
-                DcsRecord.Config, JsonText.Compact(given), expected, notAfter, stop).ConfigureAwait(false);
+            var written = await dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(given), expected, notAfter, stop)
+                .ConfigureAwait(false);
             if (written != WriteOutcome.Written)
             {
                 return HttpReply.ErrorPage(502);
@@ -106,6 +112,9 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
     public static HttpReply Show(ConfigDocument config, ConfigAccess access) =>
         DynamicDocument.Parse(config.Json) is { } stored ? access.Show(stored) : HttpReply.ErrorPage(502);
 
-    private static HttpReply OutcomeIsUnknown() => HttpReply.Text(
-        503, "The configuration store did not confirm the change: look at GET /config before repeating it");
+    private static HttpReply OutcomeIsUnknown() =>
+        HttpReply.Text(
+            503,
+            "The configuration store did not confirm the change: look at GET /config before repeating it"
+        );
 }

@@ -40,7 +40,11 @@ internal sealed class ConfigValidator(Func<IParameterCatalog?> catalog)
     }
 
     // Plain text, because the lines quote the request.
-    private static HttpReply? Rejection(int code, IReadOnlyList<InvalidSetting> invalid) => invalid.Count == 0
-        ? null
-        : HttpReply.Text(code, string.Join('\n', invalid.Select(s => s.Message))) with { ContentType = "text/plain" };
+    private static HttpReply? Rejection(int code, IReadOnlyList<InvalidSetting> invalid) =>
+        invalid.Count == 0
+            ? null
+            : HttpReply.Text(code, string.Join('\n', invalid.Select(s => s.Message))) with
+            {
+                ContentType = "text/plain",
+            };
 }

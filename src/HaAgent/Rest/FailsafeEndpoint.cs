@@ -27,8 +27,12 @@ internal sealed class FailsafeEndpoint(Mailbox mailbox, StatusAnswers answers, I
             return refusal!; // the one or the other
         }
 
-        if (!body.Value.TryGetProperty("name", out var name) || name.ValueKind != JsonValueKind.String
-            || name.GetString() is not { Length: > 0 } asks || !PrintableText.IsName(asks))
+        if (
+            !body.Value.TryGetProperty("name", out var name)
+            || name.ValueKind != JsonValueKind.String
+            || name.GetString() is not { Length: > 0 } asks
+            || !PrintableText.IsName(asks)
+        )
         {
             return HttpReply.ErrorPage(400);
         }
@@ -54,7 +58,10 @@ internal sealed class FailsafeEndpoint(Mailbox mailbox, StatusAnswers answers, I
         {
             return await ticket.Finished.WaitAsync(Patience, clock, stop).ConfigureAwait(false) switch
             {
-                TicketState.Finished { Code: 200 } finished => HttpReply.Text(200, finished.Text) with { Header = Headers(ttl) },
+                TicketState.Finished { Code: 200 } finished => HttpReply.Text(200, finished.Text) with
+                {
+                    Header = Headers(ttl),
+                },
                 TicketState.Finished finished => HttpReply.Text(finished.Code, finished.Text),
                 TicketState.Refused refused => HttpReply.Text(refused.Code, refused.Text),
                 _ => HttpReply.Text(503, "The question was withdrawn"),

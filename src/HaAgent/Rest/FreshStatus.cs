@@ -27,6 +27,8 @@ internal sealed class FreshStatus
     {
         var asked = _answers.Now;
         var reading = await _postgres.ProbeAsync(asked + Patience, _stop).ConfigureAwait(false);
-        return _answers.ToPeer(reading.Sql is SqlReading.Answered answered && answered.AskedAt >= asked ? reading : null);
+        return _answers.ToPeer(
+            reading.Sql is SqlReading.Answered answered && answered.AskedAt >= asked ? reading : null
+        );
     }
 }

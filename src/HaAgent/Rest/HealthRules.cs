@@ -24,8 +24,10 @@ internal static class HealthRules
 
         var path = target.Path == "/" ? "/primary" : target.Path;
         var isLeader = facts.Status.IsLeader(now);
-        if (path.Contains("standby_leader", StringComparison.Ordinal)
-            || path.Contains("standby-leader", StringComparison.Ordinal))
+        if (
+            path.Contains("standby_leader", StringComparison.Ordinal)
+            || path.Contains("standby-leader", StringComparison.Ordinal)
+        )
         {
             return CodeFor(IsStandbyLeader(facts, isLeader));
         }
@@ -35,9 +37,11 @@ internal static class HealthRules
             return CodeFor(IsPausedWithoutView(facts) ? facts.Role is "primary" or "standby_leader" : isLeader);
         }
 
-        if (path.Contains("master", StringComparison.Ordinal)
+        if (
+            path.Contains("master", StringComparison.Ordinal)
             || path.Contains("primary", StringComparison.Ordinal)
-            || path.Contains("read-write", StringComparison.Ordinal))
+            || path.Contains("read-write", StringComparison.Ordinal)
+        )
         {
             return CodeFor(IsPrimary(facts, isLeader));
         }
@@ -66,7 +70,11 @@ internal static class HealthRules
             return true;
         }
 
-        if (facts.Status.State != PostgresState.Running || facts.Status.RefusesReaders || facts.ReplicationState != "streaming")
+        if (
+            facts.Status.State != PostgresState.Running
+            || facts.Status.RefusesReaders
+            || facts.ReplicationState != "streaming"
+        )
         {
             return false;
         }
@@ -103,9 +111,11 @@ internal static class HealthRules
         }
 
         var leads = IsPrimary(facts, isLeader) || IsStandbyLeader(facts, isLeader);
-        if (path.Contains("read-only", StringComparison.Ordinal)
+        if (
+            path.Contains("read-only", StringComparison.Ordinal)
             && !path.Contains("sync", StringComparison.Ordinal)
-            && !path.Contains("quorum", StringComparison.Ordinal))
+            && !path.Contains("quorum", StringComparison.Ordinal)
+        )
         {
             return leads || IsReplica(facts, isLeader, target);
         }
@@ -115,22 +125,29 @@ internal static class HealthRules
             return facts.State == "running";
         }
 
-        return facts.Cluster is not null && path switch
-        {
-            "/sync" or "/synchronous" => facts.IsSyncStandby && IsReplica(facts, isLeader, target),
-            "/quorum" => facts.IsQuorumStandby && IsReplica(facts, isLeader, target),
-            "/async" or "/asynchronous" =>
-                !facts.IsSyncStandby && !facts.IsQuorumStandby && IsReplica(facts, isLeader, target),
-            "/read-only-quorum" => leads || (facts.IsQuorumStandby && IsReplica(facts, isLeader, target)),
-            "/read-only-sync" or "/read-only-synchronous" =>
-                leads || (facts.IsSyncStandby && IsReplica(facts, isLeader, target)),
-            _ => false,
-        };
+        return facts.Cluster is not null
+            && path switch
+            {
+                "/sync" or "/synchronous" => facts.IsSyncStandby && IsReplica(facts, isLeader, target),
+                "/quorum" => facts.IsQuorumStandby && IsReplica(facts, isLeader, target),
+                "/async" or "/asynchronous" => !facts.IsSyncStandby
+                    && !facts.IsQuorumStandby
+                    && IsReplica(facts, isLeader, target),
+                "/read-only-quorum" => leads || (facts.IsQuorumStandby && IsReplica(facts, isLeader, target)),
+                "/read-only-sync" or "/read-only-synchronous" => leads
+                    || (facts.IsSyncStandby && IsReplica(facts, isLeader, target)),
+                _ => false,
+            };
     }
 
     private static bool IsReplica(NodeFacts facts, bool isLeader, RequestTarget target)
     {
-        if (facts.Status.Settings.Tags.NoLoadBalance || facts.Status.RefusesReaders || facts.Role != "replica" || facts.State != "running")
+        if (
+            facts.Status.Settings.Tags.NoLoadBalance
+            || facts.Status.RefusesReaders
+            || facts.Role != "replica"
+            || facts.State != "running"
+        )
         {
             return false;
         }
@@ -161,8 +178,10 @@ internal static class HealthRules
         using var tags = JsonDocument.Parse(facts.Status.Settings.Tags.Json);
         foreach (var (name, wanted) in target.Query)
         {
-            if (name.StartsWith(prefix, StringComparison.Ordinal)
-                && (!tags.RootElement.TryGetProperty(name[prefix.Length..], out var tag) || TagText(tag) != wanted))
+            if (
+                name.StartsWith(prefix, StringComparison.Ordinal)
+                && (!tags.RootElement.TryGetProperty(name[prefix.Length..], out var tag) || TagText(tag) != wanted)
+            )
             {
                 return false;
             }
@@ -171,12 +190,13 @@ internal static class HealthRules
         return true;
     }
 
-    private static string TagText(JsonElement tag) => tag.ValueKind switch
-    {
-        JsonValueKind.String => tag.GetString() ?? "",
-        JsonValueKind.Null => "none",
-        _ => tag.GetRawText().ToLowerInvariant(),
-    };
+    private static string TagText(JsonElement tag) =>
+        tag.ValueKind switch
+        {
+            JsonValueKind.String => tag.GetString() ?? "",
+            JsonValueKind.Null => "none",
+            _ => tag.GetRawText().ToLowerInvariant(),
+        };
 
     private static int CodeFor(bool holds) => holds ? Ok : Unavailable;
 }

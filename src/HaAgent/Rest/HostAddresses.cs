@@ -16,7 +16,10 @@ internal static class HostAddresses
     /// <returns>Empty when the name has none, or the resolver did not answer in time.</returns>
     /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
     public static async Task<ImmutableArray<IPAddress>> ResolveAsync(
-        string host, TimeProvider clock, CancellationToken stop)
+        string host,
+        TimeProvider clock,
+        CancellationToken stop
+    )
     {
         var name = host.Trim().TrimStart('[').TrimEnd(']');
         if (IPAddress.TryParse(name, out var literal))
@@ -27,7 +30,8 @@ internal static class HostAddresses
         try
         {
             var found = await Dns.GetHostAddressesAsync(name, stop)
-                .WaitAsync(Patience, clock, stop).ConfigureAwait(false);
+                .WaitAsync(Patience, clock, stop)
+                .ConfigureAwait(false);
             return [.. found.Select(Plain).Distinct()];
         }
         catch (Exception e) when (e is SocketException or TimeoutException or ArgumentException)
@@ -36,8 +40,11 @@ internal static class HostAddresses
         }
     }
 
-    public static bool IsOfThisHost(IPAddress address) => IPAddress.IsLoopback(address)
-        || NetworkInterface.GetAllNetworkInterfaces().Any(network => network.GetIPProperties().UnicastAddresses.Any(own => own.Address.Equals(address)));
+    public static bool IsOfThisHost(IPAddress address) =>
+        IPAddress.IsLoopback(address)
+        || NetworkInterface
+            .GetAllNetworkInterfaces()
+            .Any(network => network.GetIPProperties().UnicastAddresses.Any(own => own.Address.Equals(address)));
 
     private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 }
@@ -58,8 +65,10 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
     {
         foreach (var member in cluster.Members)
         {
-            if (Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url)
-                && (await AddressesAsync(url.Host, stop).ConfigureAwait(false)).Contains(address))
+            if (
+                Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url)
+                && (await AddressesAsync(url.Host, stop).ConfigureAwait(false)).Contains(address)
+            )
             {
                 return true;
             }
@@ -73,9 +82,11 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
     {
         foreach (var text in urls)
         {
-            if (source is not null
+            if (
+                source is not null
                 && Uri.TryCreate(text, UriKind.Absolute, out var url)
-                && (await AddressesAsync(url.Host, stop).ConfigureAwait(false)).Any(host => ConnectsFrom(host, source)))
+                && (await AddressesAsync(url.Host, stop).ConfigureAwait(false)).Any(host => ConnectsFrom(host, source))
+            )
             {
                 return true;
             }

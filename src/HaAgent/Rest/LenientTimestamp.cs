@@ -29,11 +29,14 @@ internal static partial class LenientTimestamp
             return TryParseRfc2822(text, out at) ? Bounded(at) : TimestampReading.Unparsable;
         }
 
-        if (!DateTime.TryParse(
-            $"{iso.Groups["date"].Value}T{Time(iso)}",
-            CultureInfo.InvariantCulture,
-            DateTimeStyles.None,
-            out var local))
+        if (
+            !DateTime.TryParse(
+                $"{iso.Groups["date"].Value}T{Time(iso)}",
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.None,
+                out var local
+            )
+        )
         {
             return TimestampReading.Unparsable;
         }
@@ -76,7 +79,8 @@ internal static partial class LenientTimestamp
         }
 
         var digits = zone[1..].Replace(":", "", StringComparison.Ordinal).PadRight(4, '0');
-        var minutes = (int.Parse(digits[..2], CultureInfo.InvariantCulture) * 60)
+        var minutes =
+            (int.Parse(digits[..2], CultureInfo.InvariantCulture) * 60)
             + int.Parse(digits[2..], CultureInfo.InvariantCulture);
         return minutes > 14 * 60 ? null : TimeSpan.FromMinutes(zone[0] == '-' ? -minutes : minutes);
     }
@@ -87,12 +91,14 @@ internal static partial class LenientTimestamp
             ["ddd, d MMM yyyy HH:mm:ss zzz", "d MMM yyyy HH:mm:ss zzz"],
             CultureInfo.InvariantCulture,
             DateTimeStyles.AllowWhiteSpaces,
-            out at);
+            out at
+        );
 
     [GeneratedRegex(
         @"^(?<date>\d{4}-\d{2}-\d{2})[T ](?<hour>\d{2}):(?<minute>\d{2})(:(?<second>\d{2})([.,](?<fraction>\d{1,7})\d*)?)?"
-        + @"\s*(?<zone>Z|z|UTC|GMT|[+-][0-9]{2}(:?[0-9]{2})?)?$",
-        RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture)]
+            + @"\s*(?<zone>Z|z|UTC|GMT|[+-][0-9]{2}(:?[0-9]{2})?)?$",
+        RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture
+    )]
     private static partial Regex Iso();
 
     [GeneratedRegex(@"([+-]\d{2})(\d{2})$", RegexOptions.CultureInvariant)]

@@ -45,14 +45,18 @@ internal sealed class MemberClient : IDisposable
         _reportedPlainText.Clear();
         try
         {
-            _means = verifies || verified
-                ? new(Client(MemberTls.BetweenAgents(settings)), verifies, settings)
-                : new(client, Verifies: false, settings);
+            _means =
+                verifies || verified
+                    ? new(Client(MemberTls.BetweenAgents(settings)), verifies, settings)
+                    : new(client, Verifies: false, settings);
         }
         catch (ConfigurationException e)
         {
             _means = verified
-                ? _means with { Settings = settings }
+                ? _means with
+                {
+                    Settings = settings,
+                }
                 : new(Client(MemberTls.Fallback(settings)), verifies, settings);
             PeersLog.CertificateKept(_logger, e.Message);
         }
@@ -60,7 +64,12 @@ internal sealed class MemberClient : IDisposable
 
     /// <exception cref="HttpRequestException">No answer, like some others that the platform's client throws.</exception>
     /// <param name="json">The body; null: none.</param>
-    public async Task<HttpResponseMessage> SendAsync(HttpMethod method, Uri url, CancellationToken stop, string? json = null)
+    public async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method,
+        Uri url,
+        CancellationToken stop,
+        string? json = null
+    )
     {
         var means = _means;
         using var request = new HttpRequestMessage(method, url);
@@ -74,7 +83,9 @@ internal sealed class MemberClient : IDisposable
             request.Headers.TryAddWithoutValidation("Authorization", credentials.ToHeader());
         }
 
-        return await means.Client.SendAsync(request, HttpCompletionOption.ResponseContentRead, stop).ConfigureAwait(false);
+        return await means
+            .Client.SendAsync(request, HttpCompletionOption.ResponseContentRead, stop)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Logs an error if the password would not be sent to this URL.</summary>
@@ -111,16 +122,24 @@ internal sealed class MemberClient : IDisposable
             MaxConnectionsPerServer = 4,
             ConnectCallback = (context, stop) => ConnectAsync(context, tls, stop),
         };
-        var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = 1 << 20 };
+        var client = new HttpClient(handler)
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+            MaxResponseContentBufferSize = 1 << 20,
+        };
         client.DefaultRequestHeaders.TryAddWithoutValidation(
             "User-Agent",
-            $"HaAgent/{ProductVersion.Own} .NET/{Environment.Version} {RuntimeInformation.RuntimeIdentifier}");
+            $"HaAgent/{ProductVersion.Own} .NET/{Environment.Version} {RuntimeInformation.RuntimeIdentifier}"
+        );
         return client;
     }
 
     /// <summary>The platform's own exception does not tell a member that refuses our certificate from one that is gone.</summary>
     private static async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, SslClientAuthenticationOptions tls, CancellationToken stop)
+        SocketsHttpConnectionContext context,
+        SslClientAuthenticationOptions tls,
+        CancellationToken stop
+    )
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try

@@ -26,7 +26,13 @@ internal sealed class MetricsText(string scope, string name)
     public void Counter(string metric, string help, string value) => Add(metric, "counter", help, value, null);
 
     /// <summary>One sample for each value of another label; without any there is no sample.</summary>
-    public void Labelled(string metric, string type, string help, string label, IEnumerable<(string Label, string Value)> samples)
+    public void Labelled(
+        string metric,
+        string type,
+        string help,
+        string label,
+        IEnumerable<(string Label, string Value)> samples
+    )
     {
         Describe(metric, type, help, null);
         foreach (var (value, sample) in samples)
@@ -53,9 +59,13 @@ internal sealed class MetricsText(string scope, string name)
     public static string Number(TimeSpan span) => span.TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture);
 
     /// <summary>Since the epoch; 0 when it is not known.</summary>
-    public static string Seconds(DateTimeOffset? at) => at is { } time
-        ? ((decimal)(time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerSecond).ToString("0.######", CultureInfo.InvariantCulture)
-        : "0";
+    public static string Seconds(DateTimeOffset? at) =>
+        at is { } time
+            ? ((decimal)(time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerSecond).ToString(
+                "0.######",
+                CultureInfo.InvariantCulture
+            )
+            : "0";
 
     /// <summary>What comes before the value of the moment, and what comes after it.</summary>
     public (byte[] Before, byte[] After) Pieces()
@@ -95,7 +105,8 @@ internal sealed class MetricsText(string scope, string name)
     private static string Number(long count) => count.ToString(CultureInfo.InvariantCulture);
 
     private static string Escaped(string label) =>
-        label.Replace("\\", "\\\\", StringComparison.Ordinal)
+        label
+            .Replace("\\", "\\\\", StringComparison.Ordinal)
             .Replace("\"", "\\\"", StringComparison.Ordinal)
             .Replace("\n", "\\n", StringComparison.Ordinal);
 }

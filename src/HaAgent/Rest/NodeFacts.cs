@@ -30,9 +30,10 @@ internal sealed class NodeFacts
         // Patroni asks PostgreSQL only in these states. In all others only the state itself is known.
         var mayBeAsked = status.State is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting;
         Sql = mayBeAsked && !isStale ? Reading.Sql as SqlReading.Answered : null;
-        State = isStale || (status.State == PostgresState.Running && Sql is null)
-            ? UnknownState
-            : Wire.StateText(status.State);
+        State =
+            isStale || (status.State == PostgresState.Running && Sql is null)
+                ? UnknownState
+                : Wire.StateText(status.State);
         Role = Sql switch
         {
             null => Wire.RoleText(status.Role),
@@ -40,7 +41,8 @@ internal sealed class NodeFacts
             _ when status.Role == PostgresRole.StandbyLeader => "standby_leader",
             _ => "replica",
         };
-        var isVoter = Role == "replica" && cluster is not null && Modes.CountsAsSynchronous(cluster.Sync, status.Name.Value);
+        var isVoter =
+            Role == "replica" && cluster is not null && Modes.CountsAsSynchronous(cluster.Sync, status.Name.Value);
         IsSyncStandby = isVoter && !Modes.Quorum;
         IsQuorumStandby = isVoter && Modes.Quorum;
         LeaderLsn = Lsn.Max(cluster?.Status.Optime ?? Lsn.Unknown, Sql?.LatestEnd ?? Lsn.Unknown);
@@ -68,7 +70,8 @@ internal sealed class NodeFacts
 
     /// <summary>For people who look at a server that hangs. No client is sent to it because of old data.</summary>
     public string? ShownReplicationState =>
-        ReplicationState ?? (Status.State == PostgresState.Running && Sql is null && !_isStale ? Status.LastReplicationState : null);
+        ReplicationState
+        ?? (Status.State == PostgresState.Running && Sql is null && !_isStale ? Status.LastReplicationState : null);
 
     /// <summary>The highest known position of the leader.</summary>
     public Lsn LeaderLsn { get; }

@@ -8,7 +8,13 @@ namespace HaAgent.Rest;
 
 /// <summary>Requests of operators. The core decides and acts; this class passes the request on and reports the result.</summary>
 internal sealed class OperatorEndpoints(
-    RequestDesk desk, IDcs dcs, StatusAnswers answers, StatusEndpoints status, TimeProvider clock, ILogger logger)
+    RequestDesk desk,
+    IDcs dcs,
+    StatusAnswers answers,
+    StatusEndpoints status,
+    TimeProvider clock,
+    ILogger logger
+)
 {
     public HttpReply Reload() =>
         desk.Leave(new OperatorRequest.Reload()) ? HttpReply.Text(202, "reload scheduled") : RequestDesk.TooMany();
@@ -56,14 +62,16 @@ internal sealed class OperatorEndpoints(
         }
 
         // The value is emptied and the key not deleted, as Patroni does, because its watchers wait for a change of the value.
-        var written = await dcs.WriteAsync(
-            DcsRecord.Failover, "{}", cluster.Failover.Version, notAfter, stop).ConfigureAwait(false);
+        var written = await dcs.WriteAsync(DcsRecord.Failover, "{}", cluster.Failover.Version, notAfter, stop)
+            .ConfigureAwait(false);
         return written switch
         {
             WriteOutcome.Written => HttpReply.Text(200, "scheduled switchover deleted"),
             WriteOutcome.Refused => HttpReply.ErrorPage(409),
             _ => HttpReply.Text(
-                503, "The configuration store did not confirm the change: look at GET /cluster before repeating it"),
+                503,
+                "The configuration store did not confirm the change: look at GET /cluster before repeating it"
+            ),
         };
     }
 
@@ -74,9 +82,11 @@ internal sealed class OperatorEndpoints(
         return desk.AwaitEndAsync(request, (patience, IsUnknown(request, patience)), stop);
     }
 
-    private static string IsUnknown(OperatorRequest request, TimeSpan patience) => string.Create(
-        System.Globalization.CultureInfo.InvariantCulture,
-        $"{Title(request)} status unknown after {patience.TotalSeconds:0} seconds; operation may still be in progress");
+    private static string IsUnknown(OperatorRequest request, TimeSpan patience) =>
+        string.Create(
+            System.Globalization.CultureInfo.InvariantCulture,
+            $"{Title(request)} status unknown after {patience.TotalSeconds:0} seconds; operation may still be in progress"
+        );
 
     private static string Title(OperatorRequest request) =>
         request is OperatorRequest.Failover ? "Failover" : "Switchover";

@@ -12,7 +12,11 @@ namespace HaAgent.Rest;
 internal sealed class OriginCheck(RestApiOptions options)
 {
     private readonly string?[] _ownNames =
-        ["localhost", options.ListenHost, ValueParsers.HostAndPort(options.ConnectAddress, defaultPort: 0)?.Host];
+    [
+        "localhost",
+        options.ListenHost,
+        ValueParsers.HostAndPort(options.ConnectAddress, defaultPort: 0)?.Host,
+    ];
 
     public bool IsForeign(RestRequest request)
     {
@@ -27,7 +31,8 @@ internal sealed class OriginCheck(RestApiOptions options)
         }
 
         // The scheme is not compared, because a proxy may terminate TLS.
-        var isSameOrigin = Uri.TryCreate(origin, UriKind.Absolute, out var page)
+        var isSameOrigin =
+            Uri.TryCreate(origin, UriKind.Absolute, out var page)
             && page.Scheme is "http" or "https"
             && page.Authority.Equals(request.Header("Host"), StringComparison.OrdinalIgnoreCase);
         return !isSameOrigin || MayBeDnsRebinding(page!);

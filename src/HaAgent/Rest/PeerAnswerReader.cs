@@ -37,11 +37,14 @@ internal static class PeerAnswerReader
             root.TryGetProperty("tags", out var tags) ? TagsReader.ReadPublished(tags) : Tags.None,
             WatchdogFailed: root.TryGetProperty("watchdog_failed", out var failed) && IsTruthy(failed),
             Text(root, "state"),
-            role)
+            role
+        )
         {
             ReplayPaused = position.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
             HasMoreToReplay = Location(position, "received_location") > Location(position, "replayed_location"),
-            ReplaysOwnWal = position.TryGetProperty(StatusDocument.ReplaysOwnWal, out var more) && more.ValueKind == JsonValueKind.True,
+            ReplaysOwnWal =
+                position.TryGetProperty(StatusDocument.ReplaysOwnWal, out var more)
+                && more.ValueKind == JsonValueKind.True,
             IsStreaming = Text(root, "replication_state") == "streaming",
             ClusterTimeline = ClusterTimeline(root),
         };

@@ -59,8 +59,8 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         ImmutableArray<PeerAddress> secured =
         [
             .. from member in cluster.Members
-               where member.Name != self && member.ApiUrl?.StartsWith("https:", StringComparison.OrdinalIgnoreCase) == true
-               select new PeerAddress(member.Name, member.ApiUrl!), // filtered one line above
+            where member.Name != self && member.ApiUrl?.StartsWith("https:", StringComparison.OrdinalIgnoreCase) == true
+            select new PeerAddress(member.Name, member.ApiUrl!), // filtered one line above
         ];
         var now = Instant.Now(_clock);
         if (now.Ticks < Volatile.Read(ref _lookAgainAt) && secured.SequenceEqual(_lookedAt))
@@ -89,7 +89,9 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
         {
-            using var response = await _client.SendAsync(HttpMethod.Get, new Uri(api, "/"), either.Token).ConfigureAwait(false);
+            using var response = await _client
+                .SendAsync(HttpMethod.Get, new Uri(api, "/"), either.Token)
+                .ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
             return StatusDocument.Identify(body);
         }
@@ -102,15 +104,20 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         {
             return ApiAnswer.Unidentified; // one side does not accept the other's certificate, but a server answers
         }
-        catch (Exception e) when (e is HttpRequestException or SocketException or IOException
-            or OperationCanceledException && !stop.IsCancellationRequested)
+        catch (Exception e)
+            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException
+                && !stop.IsCancellationRequested
+            )
         {
             return ApiAnswer.None;
         }
     }
 
     public async Task<ImmutableArray<PeerReading>> AskAsync(
-        ImmutableArray<PeerAddress> peers, TimeSpan timeout, CancellationToken stop)
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken stop
+    )
     {
         using var deadline = new CancellationTokenSource(timeout, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
@@ -120,11 +127,16 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
     }
 
     public async Task<ImmutableArray<ConsentReading>> AskConsentAsync(
-        ImmutableArray<PeerAddress> peers, string question, TimeSpan timeout, CancellationToken stop)
+        ImmutableArray<PeerAddress> peers,
+        string question,
+        TimeSpan timeout,
+        CancellationToken stop
+    )
     {
         using var deadline = new CancellationTokenSource(timeout, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
-        var readings = await Task.WhenAll(peers.Select(peer => AskConsentAsync(peer, question, either.Token))).ConfigureAwait(false);
+        var readings = await Task.WhenAll(peers.Select(peer => AskConsentAsync(peer, question, either.Token)))
+            .ConfigureAwait(false);
         stop.ThrowIfCancellationRequested();
         return [.. readings];
     }
@@ -154,11 +166,16 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
 
         try
         {
-            using var response = await _client.SendAsync(HttpMethod.Post, new Uri(url, "/failsafe"), either, question).ConfigureAwait(false);
-            var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(either).ConfigureAwait(false)); // whatever character set a proxy claims
+            using var response = await _client
+                .SendAsync(HttpMethod.Post, new Uri(url, "/failsafe"), either, question)
+                .ConfigureAwait(false);
+            var text = Encoding.UTF8.GetString(
+                await response.Content.ReadAsByteArrayAsync(either).ConfigureAwait(false)
+            ); // whatever character set a proxy claims
             return ConsentAnswerReader.Read(peer.Name, response, text);
         }
-        catch (Exception e) when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
+        catch (Exception e)
+            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
         {
             return new(peer.Name, PromisedFor: null, e is OperationCanceledException ? "no answer in time" : e.Message);
         }
@@ -196,7 +213,8 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
             Failed(peer, e);
             return new PeerAnswer.Unreachable(PeerSilence.TlsFailed);
         }
-        catch (Exception e) when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
+        catch (Exception e)
+            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
         {
             // A plain socket exception: the connection was reset before the client could ask for its address.
             // The deadline of all requests has passed, a reset, no route, or a name without an address: nothing is known.
@@ -216,11 +234,19 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         {
             using var deadline = new CancellationTokenSource(WarmUpPatience, _clock);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, deadline.Token);
-            using var response = await _client.SendAsync(HttpMethod.Options, new Uri(url, "/"), either.Token).ConfigureAwait(false);
+            using var response = await _client
+                .SendAsync(HttpMethod.Options, new Uri(url, "/"), either.Token)
+                .ConfigureAwait(false);
             Answered(peer);
         }
         catch (Exception e)
-            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException or ObjectDisposedException)
+            when (e
+                    is HttpRequestException
+                        or SocketException
+                        or IOException
+                        or OperationCanceledException
+                        or ObjectDisposedException
+            )
         {
             Failed(peer, e);
         }
@@ -254,27 +280,39 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
 /// <summary>What is logged about peers.</summary>
 internal static partial class PeersLog
 {
-    [LoggerMessage(EventId = 5110, Level = LogLevel.Warning,
-        Message = "Member {Peer} publishes an api_url that cannot be used: {Url}")]
+    [LoggerMessage(
+        EventId = 5110,
+        Level = LogLevel.Warning,
+        Message = "Member {Peer} publishes an api_url that cannot be used: {Url}"
+    )]
     public static partial void UnusableUrl(ILogger logger, string peer, string url);
 
     [LoggerMessage(EventId = 5111, Level = LogLevel.Debug, Message = "Member {Peer} gave no answer: {Detail}")]
     public static partial void NoAnswer(ILogger logger, string peer, string detail);
 
-    [LoggerMessage(EventId = 5250, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 5250,
+        Level = LogLevel.Error,
         Message = "Member {Peer} is alive, but cannot be asked how far it is, for TLS between the two fails: {Detail}. Mend it before the "
-            + "leader fails: then an election waits for {Peer} up to ttl, and may choose a replica that lacks commits after that")]
+            + "leader fails: then an election waits for {Peer} up to ttl, and may choose a replica that lacks commits after that"
+    )]
     public static partial void CannotBeAsked(ILogger logger, string peer, string detail);
 
     [LoggerMessage(EventId = 5251, Level = LogLevel.Information, Message = "Member {Peer} can be asked over TLS again")]
     public static partial void CanBeAskedAgain(ILogger logger, string peer);
 
-    [LoggerMessage(EventId = 5210, Level = LogLevel.Error,
-        Message = "The other members are shown no other certificate than before: {Problem}")]
+    [LoggerMessage(
+        EventId = 5210,
+        Level = LogLevel.Error,
+        Message = "The other members are shown no other certificate than before: {Problem}"
+    )]
     public static partial void CertificateKept(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 6350, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 6350,
+        Level = LogLevel.Error,
         Message = "The member at {Address} does not use TLS, so it is not sent the REST password, and failsafe mode "
-            + "cannot reach it. Set restapi.certfile there, or ctl.insecure here")]
+            + "cannot reach it. Set restapi.certfile there, or ctl.insecure here"
+    )]
     public static partial void PasswordWithheld(ILogger logger, string address);
 }

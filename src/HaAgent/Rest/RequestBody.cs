@@ -26,10 +26,14 @@ internal static class RequestBody
     /// <summary>Where none need be: nothing, or an object.</summary>
     /// <returns>Both null: there is none.</returns>
     public static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadOptionalAsync(RestRequest request) =>
-        request.ContentLength is { } length and not 0 ? await ReadObjectAsync(request, length).ConfigureAwait(false) : (null, null);
+        request.ContentLength is { } length and not 0
+            ? await ReadObjectAsync(request, length).ConfigureAwait(false)
+            : (null, null);
 
     private static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadObjectAsync(
-        RestRequest request, long length)
+        RestRequest request,
+        long length
+    )
     {
         if (await request.ReadBodyAsync().ConfigureAwait(false) is not { } bytes)
         {

@@ -14,7 +14,11 @@ internal sealed class RequestDesk(Mailbox mailbox, TimeProvider clock)
     public bool Leave(OperatorRequest request) => mailbox.Post(request) is not null;
 
     /// <param name="patience">How long to wait for the end of what was admitted, and what to say then; null: as long as it takes.</param>
-    public async ValueTask<HttpReply> AwaitEndAsync(OperatorRequest request, (TimeSpan Limit, string Text)? patience, CancellationToken stop)
+    public async ValueTask<HttpReply> AwaitEndAsync(
+        OperatorRequest request,
+        (TimeSpan Limit, string Text)? patience,
+        CancellationToken stop
+    )
     {
         if (mailbox.Post(request) is not { } ticket)
         {
@@ -25,7 +29,9 @@ internal sealed class RequestDesk(Mailbox mailbox, TimeProvider clock)
         if (await WithinAsync(ticket.Judged, LoopPatience, stop).ConfigureAwait(false) is null && ticket.Withdraw())
         {
             return HttpReply.Text(
-                503, "The HA loop is busy and has not looked at the request within 5 seconds: nothing was done, try again");
+                503,
+                "The HA loop is busy and has not looked at the request within 5 seconds: nothing was done, try again"
+            );
         }
 
         if (await ticket.Judged.ConfigureAwait(false) is TicketState.Refused refused)
@@ -33,7 +39,8 @@ internal sealed class RequestDesk(Mailbox mailbox, TimeProvider clock)
             return HttpReply.Text(refused.Code, refused.Text);
         }
 
-        return await WithinAsync(ticket.Finished, patience?.Limit ?? Timeout.InfiniteTimeSpan, stop).ConfigureAwait(false) switch
+        return await WithinAsync(ticket.Finished, patience?.Limit ?? Timeout.InfiniteTimeSpan, stop)
+            .ConfigureAwait(false) switch
         {
             TicketState.Finished finished => HttpReply.Text(finished.Code, finished.Text),
             TicketState.Refused late => HttpReply.Text(late.Code, late.Text),

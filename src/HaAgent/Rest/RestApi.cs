@@ -23,7 +23,8 @@ internal sealed record RestInputs(
     TimeProvider Clock,
     ILoggerFactory Logs,
     Func<int> LogQueueLength,
-    Func<long> LogRecordsLost)
+    Func<long> LogRecordsLost
+)
 {
     /// <summary>How long the store took to answer single requests since the start.</summary>
     public Func<DelayHistogram> StoreRoundTrips { get; init; } = static () => DelayHistogram.Empty;
@@ -67,8 +68,16 @@ internal sealed class RestApi : IAsyncDisposable
         var stop = _stop.Token; // a question that waits for its turn may outlive the source of the token
         var answers = new StatusAnswers(inputs.Board, inputs.Clock, inputs.LogQueueLength, inputs.LogRecordsLost);
         var store = new SharedQuestion<ClusterState>(ReadStoreAsync, () => answers.RetryTimeout, inputs.Clock, stop);
-        var status = new StatusEndpoints(inputs.Name, inputs.Scope, answers, inputs.Dcs, new(answers, inputs.Postgres, inputs.Clock, stop), store,
-            () => new(inputs.LogQueueLength(), inputs.LogRecordsLost(), inputs.StoreRoundTrips(), _tls.Current?.NotAfter));
+        var status = new StatusEndpoints(
+            inputs.Name,
+            inputs.Scope,
+            answers,
+            inputs.Dcs,
+            new(answers, inputs.Postgres, inputs.Clock, stop),
+            store,
+            () =>
+                new(inputs.LogQueueLength(), inputs.LogRecordsLost(), inputs.StoreRoundTrips(), _tls.Current?.NotAfter)
+        );
         var config = new ConfigEndpoints(inputs.Dcs, inputs.Clock, status, new(inputs.Catalog));
         var desk = new RequestDesk(inputs.Mailbox, inputs.Clock);
         var operators = new OperatorEndpoints(desk, inputs.Dcs, answers, status, inputs.Clock, _logger);
@@ -77,7 +86,9 @@ internal sealed class RestApi : IAsyncDisposable
 
         async Task<ClusterState?> ReadStoreAsync()
         {
-            var reading = await inputs.Dcs.ReadFreshAsync(answers.Now + answers.RetryTimeout, stop).ConfigureAwait(false);
+            var reading = await inputs
+                .Dcs.ReadFreshAsync(answers.Now + answers.RetryTimeout, stop)
+                .ConfigureAwait(false);
             return (reading as DcsReading.Answered)?.Cluster;
         }
     }
@@ -143,12 +154,14 @@ internal sealed class RestApi : IAsyncDisposable
         _writer.Redecorate(ServerHeader(options), options.HttpExtraHeaders);
         _secureWriter.Redecorate(ServerHeader(options), options.HttpsExtraHeaders);
         var moves = (options.ListenHost, options.ListenPort) != (_options.ListenHost, _options.ListenPort);
-        _options = !moves ? options : options with
-        {
-            ListenHost = _options.ListenHost,
-            ListenPort = _options.ListenPort,
-            ConnectAddress = _options.ConnectAddress,
-        };
+        _options = !moves
+            ? options
+            : options with
+            {
+                ListenHost = _options.ListenHost,
+                ListenPort = _options.ListenPort,
+                ConnectAddress = _options.ConnectAddress,
+            };
         _pendingMove = moves ? options : null;
         await TryMoveAsync(stop).ConfigureAwait(false);
     }
@@ -188,14 +201,25 @@ internal sealed class RestApi : IAsyncDisposable
     private async Task<HttpListener> ListenAsync(RestApiOptions options, CancellationToken stop)
     {
         var parts = new ConnectionParts(
-            _router.AnswerAsync, _writer, _secureWriter, _tls, _inputs.Clock, _inputs.ClientTimeout)
+            _router.AnswerAsync,
+            _writer,
+            _secureWriter,
+            _tls,
+            _inputs.Clock,
+            _inputs.ClientTimeout
+        )
         {
             Logger = _logger,
             OpenFileLimit = _inputs.OpenFileLimit,
             ReleaseMemory = _inputs.ReleaseMemory,
         };
         var listener = await HttpListener.StartAsync(
-            (options.ListenHost, options.ListenPort), options.RequestQueueSize, parts, _inputs.Logs, stop);
+            (options.ListenHost, options.ListenPort),
+            options.RequestQueueSize,
+            parts,
+            _inputs.Logs,
+            stop
+        );
         RestLog.Listening(_logger, string.Join(", ", listener.Addresses.Select(url => $"{url.Host}:{url.Port}")));
         return listener;
     }
@@ -225,10 +249,11 @@ internal sealed class RestApi : IAsyncDisposable
         }
     }
 
-    private static string ServerHeader(RestApiOptions options) => options.ServerTokens switch
-    {
-        ServerTokens.Minimal => $"Patroni/{ProductVersion.Compatibility}",
-        ServerTokens.ProductOnly => "Patroni",
-        _ => $"HaAgent/{ProductVersion.Own}",
-    };
+    private static string ServerHeader(RestApiOptions options) =>
+        options.ServerTokens switch
+        {
+            ServerTokens.Minimal => $"Patroni/{ProductVersion.Compatibility}",
+            ServerTokens.ProductOnly => "Patroni",
+            _ => $"HaAgent/{ProductVersion.Own}",
+        };
 }

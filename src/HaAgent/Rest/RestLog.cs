@@ -3,35 +3,61 @@ namespace HaAgent.Rest;
 /// <summary>What the REST API logs. Ids 5000 to 5999.</summary>
 internal static partial class RestLog
 {
-    [LoggerMessage(EventId = 5011, Level = LogLevel.Warning,
-        Message = "Failed to resolve {Item} of restapi.allowlist: that host is denied until the name resolves")]
+    [LoggerMessage(
+        EventId = 5011,
+        Level = LogLevel.Warning,
+        Message = "Failed to resolve {Item} of restapi.allowlist: that host is denied until the name resolves"
+    )]
     public static partial void UnresolvedAllowlistItem(ILogger logger, string item);
 
-    [LoggerMessage(EventId = 5400, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 5400,
+        Level = LogLevel.Warning,
         Message = "The REST API is not protected: any client that reaches it can restart, reinitialize, fail over and "
-            + "reconfigure the cluster. Set restapi.authentication, restapi.allowlist or restapi.verify_client")]
+            + "reconfigure the cluster. Set restapi.authentication, restapi.allowlist or restapi.verify_client"
+    )]
     public static partial void Unprotected(ILogger logger);
 
-    [LoggerMessage(EventId = 5013, Level = LogLevel.Debug,
-        Message = "The host {Host} does not resolve: {Detail}")]
+    [LoggerMessage(EventId = 5013, Level = LogLevel.Debug, Message = "The host {Host} does not resolve: {Detail}")]
     public static partial void UnresolvedMember(ILogger logger, string host, string detail);
 
-    [LoggerMessage(EventId = 5020, Level = LogLevel.Warning,
-        Message = "received failover request with leader specified - performing switchover instead")]
+    [LoggerMessage(
+        EventId = 5020,
+        Level = LogLevel.Warning,
+        Message = "received failover request with leader specified - performing switchover instead"
+    )]
     public static partial void FailoverWithLeader(ILogger logger);
 
-    [LoggerMessage(EventId = 5021, Level = LogLevel.Information,
-        Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}")]
-    public static partial void Action(ILogger logger, string method, string endpoint, string client, int code, string text);
+    [LoggerMessage(
+        EventId = 5021,
+        Level = LogLevel.Information,
+        Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}"
+    )]
+    public static partial void Action(
+        ILogger logger,
+        string method,
+        string endpoint,
+        string client,
+        int code,
+        string text
+    );
 
     /// <summary>Has its own id, so that refusals cannot use up the rate limit of <see cref="Action"/>.</summary>
-    [LoggerMessage(EventId = 5454, Level = LogLevel.Information,
-        Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}")]
+    [LoggerMessage(
+        EventId = 5454,
+        Level = LogLevel.Information,
+        Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}"
+    )]
     public static partial void AccessDenied(
-        ILogger logger, string method, string endpoint, string client, int code, string text);
+        ILogger logger,
+        string method,
+        string endpoint,
+        string client,
+        int code,
+        string text
+    );
 
-    [LoggerMessage(EventId = 5040, Level = LogLevel.Error,
-        Message = "The REST API stays where it listens: {Reason}")]
+    [LoggerMessage(EventId = 5040, Level = LogLevel.Error, Message = "The REST API stays where it listens: {Reason}")]
     public static partial void CouldNotMove(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 5041, Level = LogLevel.Information, Message = "The REST API listens on {Addresses}")]

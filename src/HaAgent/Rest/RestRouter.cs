@@ -11,7 +11,8 @@ internal sealed class RestRouter(
     OperatorEndpoints operators,
     RestartEndpoints restarts,
     FailsafeEndpoint failsafe,
-    ILogger logger)
+    ILogger logger
+)
 {
     /// <summary>A reply may repeat a large request body.</summary>
     private const int MaxLoggedBytes = 2000;
@@ -23,25 +24,27 @@ internal sealed class RestRouter(
     /// </summary>
     public void Use(AccessRules access) => _access = access;
 
-    public ValueTask<HttpReply> AnswerAsync(RestRequest request) => request.Method switch
-    {
-        "HEAD" or "OPTIONS" => new(HttpReply.Status(status.Check(request.Target))),
-        "GET" => GetAsync(request, request.Target),
-        _ => UnsafeAsync(request),
-    };
+    public ValueTask<HttpReply> AnswerAsync(RestRequest request) =>
+        request.Method switch
+        {
+            "HEAD" or "OPTIONS" => new(HttpReply.Status(status.Check(request.Target))),
+            "GET" => GetAsync(request, request.Target),
+            _ => UnsafeAsync(request),
+        };
 
-    private ValueTask<HttpReply> GetAsync(RestRequest request, RequestTarget target) => target.FirstSegment switch
-    {
-        "liveness" => new(status.Liveness()),
-        "readiness" => new(status.Readiness(target)),
-        "patroni" => status.AnswerAsync(),
-        "cluster" => status.ClusterAsync(),
-        "history" => status.HistoryAsync(),
-        "config" when _access is { } access => status.ConfigAsync(access.ConfigAccessOf(request)),
-        "metrics" => new(status.Metrics()),
-        "failsafe" => new(status.Failsafe()),
-        _ => new(status.CheckWithDocument(target)),
-    };
+    private ValueTask<HttpReply> GetAsync(RestRequest request, RequestTarget target) =>
+        target.FirstSegment switch
+        {
+            "liveness" => new(status.Liveness()),
+            "readiness" => new(status.Readiness(target)),
+            "patroni" => status.AnswerAsync(),
+            "cluster" => status.ClusterAsync(),
+            "history" => status.HistoryAsync(),
+            "config" when _access is { } access => status.ConfigAsync(access.ConfigAccessOf(request)),
+            "metrics" => new(status.Metrics()),
+            "failsafe" => new(status.Failsafe()),
+            _ => new(status.CheckWithDocument(target)),
+        };
 
     private async ValueTask<HttpReply> UnsafeAsync(RestRequest request)
     {
@@ -61,20 +64,26 @@ internal sealed class RestRouter(
         }
 
         // POST /failsafe must work while the store, and with it the list of members, is away.
-        var refusal = await access.RefusalAsync(
-            request, status.LastKnown(), askMembers: endpoint != "failsafe", request.Stop).ConfigureAwait(false);
+        var refusal = await access
+            .RefusalAsync(request, status.LastKnown(), askMembers: endpoint != "failsafe", request.Stop)
+            .ConfigureAwait(false);
         var reply = refusal ?? await ActAsync(request, access, method, endpoint).ConfigureAwait(false);
         var isSentence = reply is { Shape: ReplyShape.Full, ContentType: not "application/json" };
         var logged = reply.Body[..Math.Min(reply.Body.Length, MaxLoggedBytes)];
         var text = isSentence ? System.Text.Encoding.UTF8.GetString(logged.Span).ReplaceLineEndings(" ") : "";
-        Action<ILogger, string, string, string, int, string> log =
-            reply.Code is 401 or 403 ? RestLog.AccessDenied : RestLog.Action;
+        Action<ILogger, string, string, string, int, string> log = reply.Code is 401 or 403
+            ? RestLog.AccessDenied
+            : RestLog.Action;
         log(logger, method, endpoint, request.RemoteAddress?.ToString() ?? "", reply.Code, text);
         return reply;
     }
 
     private async ValueTask<HttpReply> ActAsync(
-        RestRequest request, AccessRules access, string method, string endpoint) =>
+        RestRequest request,
+        AccessRules access,
+        string method,
+        string endpoint
+    ) =>
         (method, endpoint) switch
         {
             ("PATCH", _) => await PatchConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
@@ -86,8 +95,8 @@ internal sealed class RestRouter(
             (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false).ConfigureAwait(false),
             (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true).ConfigureAwait(false),
             (_, "check-promotion") => await operators.CheckPromotionAsync(request.Stop).ConfigureAwait(false),
-            (_, "check-config") =>
-                await CheckConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
+            (_, "check-config") => await CheckConfigAsync(request, access.ConfigAccessOf(request))
+                .ConfigureAwait(false),
             (_, "reload") => operators.Reload(),
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"), // and nothing else, as everywhere but on Windows
             (_, "failsafe") => await failsafe.AnswerAsync(request, access).ConfigureAwait(false),
@@ -104,7 +113,9 @@ internal sealed class RestRouter(
         WithBodyAsync(request, (body, _) => config.Validator.CheckAsync(body, access));
 
     private static async ValueTask<HttpReply> WithBodyAsync(
-        RestRequest request, Func<System.Text.Json.JsonElement, CancellationToken, ValueTask<HttpReply>> act)
+        RestRequest request,
+        Func<System.Text.Json.JsonElement, CancellationToken, ValueTask<HttpReply>> act
+    )
     {
         var (body, refusal) = await RequestBody.ReadAsync(request).ConfigureAwait(false);
         if (body is null)

@@ -19,7 +19,11 @@ internal static class RestartBody
     private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
 
     private static readonly (string Text, PostgresRole Role)[] Roles =
-        [("primary", PostgresRole.Primary), ("standby_leader", PostgresRole.StandbyLeader), ("replica", PostgresRole.Replica)];
+    [
+        ("primary", PostgresRole.Primary),
+        ("standby_leader", PostgresRole.StandbyLeader),
+        ("replica", PostgresRole.Replica),
+    ];
 
     /// <param name="body">An object; null: none was sent.</param>
     public static Judgement Parse(JsonElement? body, bool isPaused, DateTimeOffset now)
@@ -34,7 +38,12 @@ internal static class RestartBody
             return new(null, 500, "Can't schedule restart in the paused state");
         }
 
-        var (filter, timeout, at, published) = (default(RestartFilter), (TimeSpan?)null, (DateTimeOffset?)null, new JsonObject());
+        var (filter, timeout, at, published) = (
+            default(RestartFilter),
+            (TimeSpan?)null,
+            (DateTimeOffset?)null,
+            new JsonObject()
+        );
         foreach (var field in given.EnumerateObject())
         {
             var value = JsonNode.Parse(field.Value.GetRawText());
@@ -103,7 +112,9 @@ internal static class RestartBody
             at is { } when
                 ? new OperatorRequest.ScheduleRestart(new(when, filter, timeout, JsonText.Compact(published)))
                 : new OperatorRequest.Restart(filter, timeout),
-            0, "");
+            0,
+            ""
+        );
     }
 
     /// <summary>As PostgreSQL numbers its releases: 15.4 is 150004, 9.6.24 is 90624.</summary>
@@ -113,7 +124,10 @@ internal static class RestartBody
         var numbers = new int[parts.Length];
         for (var i = 0; i < parts.Length; i++)
         {
-            if (!int.TryParse(parts[i], NumberStyles.None, CultureInfo.InvariantCulture, out numbers[i]) || numbers[i] > (i == 0 ? 1000 : 99))
+            if (
+                !int.TryParse(parts[i], NumberStyles.None, CultureInfo.InvariantCulture, out numbers[i])
+                || numbers[i] > (i == 0 ? 1000 : 99)
+            )
             {
                 return (0, "Invalid PostgreSQL version");
             }

@@ -38,6 +38,7 @@ internal sealed class RestartEndpoints(RequestDesk desk, StatusAnswers answers, 
     }
 
     private static bool IsSet(JsonElement? body, string name) =>
-        body is not null && body.Value.TryGetProperty(name, out var value)
+        body is not null
+        && body.Value.TryGetProperty(name, out var value)
         && ValueParsers.Bool(JsonNode.Parse(value.GetRawText())) == true;
 }

@@ -7,7 +7,12 @@ namespace HaAgent.Rest;
 /// </remarks>
 /// <param name="ask">Null: no answer.</param>
 /// <param name="limit">How long it may take. After that it counts as not answered, and does not delay other callers.</param>
-internal sealed class SharedQuestion<T>(Func<Task<T?>> ask, Func<TimeSpan> limit, TimeProvider clock, CancellationToken stop)
+internal sealed class SharedQuestion<T>(
+    Func<Task<T?>> ask,
+    Func<TimeSpan> limit,
+    TimeProvider clock,
+    CancellationToken stop
+)
     where T : class
 {
     /// <summary>
@@ -39,7 +44,8 @@ internal sealed class SharedQuestion<T>(Func<Task<T?>> ask, Func<TimeSpan> limit
         {
             return await mine.WaitAsync(patience, clock, stop).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is TimeoutException || (e is OperationCanceledException && stop.IsCancellationRequested))
+        catch (Exception e)
+            when (e is TimeoutException || (e is OperationCanceledException && stop.IsCancellationRequested))
         {
             return null;
         }

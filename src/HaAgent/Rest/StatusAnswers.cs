@@ -9,7 +9,12 @@ namespace HaAgent.Rest;
 /// The latest published status with all that is derived from it, worked out once per publication and shared by all
 /// requests.
 /// </summary>
-internal sealed class StatusAnswers(StatusBoard board, TimeProvider clock, Func<int> logQueueLength, Func<long> logRecordsLost)
+internal sealed class StatusAnswers(
+    StatusBoard board,
+    TimeProvider clock,
+    Func<int> logQueueLength,
+    Func<long> logRecordsLost
+)
 {
     private volatile Publication? _latest;
 
@@ -44,7 +49,10 @@ internal sealed class StatusAnswers(StatusBoard board, TimeProvider clock, Func<
         var now = Now;
         var reading = measured ?? status.Postgres with { Sql = new SqlReading.Unknown("no answer in time") };
         return StatusDocument.Render(
-            new NodeFacts(status, status.ClusterAt(now), reading, status.IsStale(now)), logQueueLength(), logRecordsLost());
+            new NodeFacts(status, status.ClusterAt(now), reading, status.IsStale(now)),
+            logQueueLength(),
+            logRecordsLost()
+        );
     }
 
     private Publication? Latest()

@@ -208,15 +208,17 @@ internal static class StatusDocument
             return;
         }
 
-        document["replication"] = new JsonArray([.. sql.WalSenders.Select(sender => new JsonObject
-        {
-            ["usename"] = sender.User,
-            ["application_name"] = sender.ApplicationName,
-            ["client_addr"] = sender.ClientAddress,
-            ["state"] = sender.State,
-            ["sync_state"] = sender.SyncState,
-            ["sync_priority"] = sender.SyncPriority,
-        })]);
+        document["replication"] = new JsonArray([
+            .. sql.WalSenders.Select(sender => new JsonObject
+            {
+                ["usename"] = sender.User,
+                ["application_name"] = sender.ApplicationName,
+                ["client_addr"] = sender.ClientAddress,
+                ["state"] = sender.State,
+                ["sync_state"] = sender.SyncState,
+                ["sync_priority"] = sender.SyncPriority,
+            }),
+        ]);
     }
 
     private static void AddPendingRestart(JsonObject document, NodeStatus status)

@@ -12,7 +12,14 @@ namespace HaAgent.Rest;
 /// PostgreSQL and only what shows the store waits for the store, each with a deadline, and with one question for all who ask at the same time.
 /// </remarks>
 internal sealed class StatusEndpoints(
-    NodeName name, string scope, StatusAnswers answers, IDcs dcs, FreshStatus fresh, SharedQuestion<ClusterState> store, Func<ProcessFigures> process)
+    NodeName name,
+    string scope,
+    StatusAnswers answers,
+    IDcs dcs,
+    FreshStatus fresh,
+    SharedQuestion<ClusterState> store,
+    Func<ProcessFigures> process
+)
 {
     /// <summary>How long a request waits for the store while an older answer can still be used.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
@@ -22,10 +29,12 @@ internal sealed class StatusEndpoints(
     private volatile Tuple<ClusterState, byte[]>? _cluster;
 
     /// <summary>Any path: 200 or 503.</summary>
-    public int Check(RequestTarget target) => answers.Facts() is { } facts ? HealthRules.Check(facts, answers.Now, target) : 503;
+    public int Check(RequestTarget target) =>
+        answers.Facts() is { } facts ? HealthRules.Check(facts, answers.Now, target) : 503;
 
     /// <summary>The same with the status document.</summary>
-    public HttpReply CheckWithDocument(RequestTarget target) => HttpReply.Json(Check(target), answers.Document() ?? _unborn);
+    public HttpReply CheckWithDocument(RequestTarget target) =>
+        HttpReply.Json(Check(target), answers.Document() ?? _unborn);
 
     /// <summary>An agent that has not started its loop yet is alive: it may wait long for the store.</summary>
     public HttpReply Liveness() =>
@@ -34,7 +43,8 @@ internal sealed class StatusEndpoints(
     public HttpReply Readiness(RequestTarget target) =>
         HttpReply.Status(answers.Facts() is { } facts && HealthRules.IsReady(facts, answers.Now, target) ? 200 : 503);
 
-    public async ValueTask<HttpReply> AnswerAsync() => HttpReply.Json(200, await fresh.DocumentAsync().ConfigureAwait(false) ?? _unborn);
+    public async ValueTask<HttpReply> AnswerAsync() =>
+        HttpReply.Json(200, await fresh.DocumentAsync().ConfigureAwait(false) ?? _unborn);
 
     public HttpReply Metrics()
     {
@@ -78,23 +88,29 @@ internal sealed class StatusEndpoints(
             return StoreIsSilent();
         }
 
-        return cluster.Config is { } config
-            ? ConfigEndpoints.Show(config, access)
-            : HttpReply.ErrorPage(502);
+        return cluster.Config is { } config ? ConfigEndpoints.Show(config, access) : HttpReply.ErrorPage(502);
     }
 
     /// <summary>The failsafe members as last read, however long the store has been silent.</summary>
-    public HttpReply Failsafe() => (LastKnown() ?? answers.Status?.LastCluster)?.Failsafe is { } members
-        ? HttpReply.Json(200, ClusterDocument.RenderFailsafe(members))
-        : HttpReply.ErrorPage(502);
+    public HttpReply Failsafe() =>
+        (LastKnown() ?? answers.Status?.LastCluster)?.Failsafe is { } members
+            ? HttpReply.Json(200, ClusterDocument.RenderFailsafe(members))
+            : HttpReply.ErrorPage(502);
 
     /// <summary>What the store says, or said no longer than <c>ttl</c> ago; null: nothing is known.</summary>
-    public ClusterState? LastKnown() => (dcs.Latest as DcsReading.Answered)?.Cluster ?? answers.Status?.ClusterAt(answers.Now);
+    public ClusterState? LastKnown() =>
+        (dcs.Latest as DcsReading.Answered)?.Cluster ?? answers.Status?.ClusterAt(answers.Now);
 
     public TimeSpan RetryTimeout => answers.RetryTimeout;
 
-    public HttpReply StoreIsSilent() => HttpReply.Text(503, FormattableString.Invariant(
-        $"The configuration store did not answer within {RetryTimeout.TotalSeconds:0.#} seconds"));
+    public HttpReply StoreIsSilent() =>
+        HttpReply.Text(
+            503,
+            FormattableString.Invariant(
+                $"The configuration store did not answer within {RetryTimeout.TotalSeconds:0.#} seconds"
+            )
+        );
 
-    private async ValueTask<ClusterState?> ViewAsync() => LastKnown() ?? await store.AskAsync(RetryTimeout).ConfigureAwait(false);
+    private async ValueTask<ClusterState?> ViewAsync() =>
+        LastKnown() ?? await store.AskAsync(RetryTimeout).ConfigureAwait(false);
 }

@@ -17,7 +17,8 @@ internal static class SwitchoverBody
     /// <param name="IsRenamedFailover">A failover that names a leader: it is taken for a switchover.</param>
     public sealed record Judgement(OperatorRequest? Request, int Code, string Text, bool IsRenamedFailover = false);
 
-    public const string Unparsable = "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601";
+    public const string Unparsable =
+        "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601";
 
     public const string OutOfRange = $"The scheduled timestamp is out of range: give {ScheduleRange.Description}";
 
@@ -49,22 +50,37 @@ internal static class SwitchoverBody
 
         body.TryGetProperty(FailoverRecordWriter.AllowSlotLoss, out var flag);
         var allowSlotLoss = flag.ValueKind == JsonValueKind.True;
-        if (!allowSlotLoss
-            && flag.ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined))
+        if (
+            !allowSlotLoss
+            && flag.ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined)
+        )
         {
             return new(null, 400, $"allow_slot_loss must be true or false, not {flag.GetRawText()}", isRenamed);
         }
 
-        DateTimeOffset? at = scheduledAt.Length > 0 && LenientTimestamp.TryParse(scheduledAt, out var read) == TimestampReading.Understood ? read : null;
+        DateTimeOffset? at =
+            scheduledAt.Length > 0
+            && LenientTimestamp.TryParse(scheduledAt, out var read) == TimestampReading.Understood
+                ? read
+                : null;
         return new(
-                isSwitchover
-                    ? new OperatorRequest.Switchover(new(leader), new(candidate), at, allowSlotLoss)
-                    : new OperatorRequest.Failover(new(candidate)),
-                0, "", isRenamed);
+            isSwitchover
+                ? new OperatorRequest.Switchover(new(leader), new(candidate), at, allowSlotLoss)
+                : new OperatorRequest.Failover(new(candidate)),
+            0,
+            "",
+            isRenamed
+        );
     }
 
     private static (int Code, string Text)? Refusal(
-        bool isSwitchover, string leader, string candidate, string scheduledAt, bool isPaused, DateTimeOffset now)
+        bool isSwitchover,
+        string leader,
+        string candidate,
+        string scheduledAt,
+        bool isPaused,
+        DateTimeOffset now
+    )
     {
         if (!isSwitchover && candidate.Length == 0)
         {
@@ -95,7 +111,11 @@ internal static class SwitchoverBody
     }
 
     private static (int Code, string Text)? ScheduleRefusal(
-        bool isSwitchover, string scheduledAt, bool isPaused, DateTimeOffset now)
+        bool isSwitchover,
+        string scheduledAt,
+        bool isPaused,
+        DateTimeOffset now
+    )
     {
         if (!isSwitchover)
         {
@@ -118,7 +138,8 @@ internal static class SwitchoverBody
 
     /// <summary>Ignoring a list or an object in <c>scheduled_at</c> would start the switchover immediately.</summary>
     private static bool IsShortText(JsonElement body, string name) =>
-        !body.TryGetProperty(name, out var value) || value.ValueKind switch
+        !body.TryGetProperty(name, out var value)
+        || value.ValueKind switch
         {
             JsonValueKind.Object => value.GetPropertyCount() == 0,
             JsonValueKind.Array => value.GetArrayLength() == 0,
@@ -127,11 +148,13 @@ internal static class SwitchoverBody
 
     /// <summary>Empty for what Patroni takes for "not given": missing, null, false, zero and empty values.</summary>
     private static string Text(JsonElement body, string name) =>
-        !body.TryGetProperty(name, out var value) ? "" : value.ValueKind switch
-        {
-            JsonValueKind.String => value.GetString() ?? "",
-            JsonValueKind.Number when value.GetRawText() != "0" => value.GetRawText(),
-            JsonValueKind.True => "True",
-            _ => "",
-        };
+        !body.TryGetProperty(name, out var value)
+            ? ""
+            : value.ValueKind switch
+            {
+                JsonValueKind.String => value.GetString() ?? "",
+                JsonValueKind.Number when value.GetRawText() != "0" => value.GetRawText(),
+                JsonValueKind.True => "True",
+                _ => "",
+            };
 }

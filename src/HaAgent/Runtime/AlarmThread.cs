@@ -20,7 +20,12 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
     private bool _isDisposed;
 
     public AlarmThread() =>
-        new Thread(Run) { IsBackground = true, Name = "haagent-alarms", Priority = ThreadPriority.AboveNormal }.Start();
+        new Thread(Run)
+        {
+            IsBackground = true,
+            Name = "haagent-alarms",
+            Priority = ThreadPriority.AboveNormal,
+        }.Start();
 
     public override long TimestampFrequency => _clock.TimestampFrequency;
 

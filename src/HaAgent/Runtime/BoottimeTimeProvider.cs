@@ -12,9 +12,7 @@ internal sealed class BoottimeTimeProvider : TimeProvider
 {
     public static readonly BoottimeTimeProvider Instance = new();
 
-    private BoottimeTimeProvider()
-    {
-    }
+    private BoottimeTimeProvider() { }
 
     public override long TimestampFrequency => 1_000_000_000;
 

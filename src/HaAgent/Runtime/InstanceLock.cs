@@ -35,14 +35,17 @@ internal sealed partial class InstanceLock : IDisposable
         var path = Path.Join(runDirectory, $"agent-{DataDirectoryKey.Of(dataDirectory)}.lock");
         CreateOwnFile(path, runDirectory);
         var file = new SafeFileHandle(
-            OpenFile(path, OpenReadWrite | OpenCreate | OpenCloseOnExec, OwnerOnly), ownsHandle: true);
+            OpenFile(path, OpenReadWrite | OpenCreate | OpenCloseOnExec, OwnerOnly),
+            ownsHandle: true
+        );
         if (file.IsInvalid)
         {
             var error = Marshal.GetLastPInvokeError();
             file.Dispose();
             throw new ConfigurationException(
                 $"The run directory '{runDirectory}' cannot be used ({Marshal.GetPInvokeErrorMessage(error)}):"
-                + " create it and give it to the user that runs haagent");
+                    + " create it and give it to the user that runs haagent"
+            );
         }
 
         if (FLock((int)file.DangerousGetHandle(), LockExclusive | LockNonBlocking) != 0)
@@ -50,10 +53,12 @@ internal sealed partial class InstanceLock : IDisposable
             var error = Marshal.GetLastPInvokeError();
             var holder = Holder(file);
             file.Dispose();
-            throw new ConfigurationException(error == WouldBlock
-                ? $"Another haagent ({holder}) manages '{dataDirectory}' already:"
-                    + " stop that one first, or give this one a data directory of its own"
-                : $"The lock '{path}' cannot be taken: {Marshal.GetPInvokeErrorMessage(error)}");
+            throw new ConfigurationException(
+                error == WouldBlock
+                    ? $"Another haagent ({holder}) manages '{dataDirectory}' already:"
+                        + " stop that one first, or give this one a data directory of its own"
+                    : $"The lock '{path}' cannot be taken: {Marshal.GetPInvokeErrorMessage(error)}"
+            );
         }
 
         WritePid(file);
@@ -70,8 +75,10 @@ internal sealed partial class InstanceLock : IDisposable
         }
         catch (IOException e)
         {
-            throw new ConfigurationException($"The run directory '{runDirectory}' cannot be used ({e.Message}):"
-                + " create it and give it to the user that runs haagent");
+            throw new ConfigurationException(
+                $"The run directory '{runDirectory}' cannot be used ({e.Message}):"
+                    + " create it and give it to the user that runs haagent"
+            );
         }
     }
 

@@ -11,10 +11,15 @@ internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOpe
     private readonly CallbackQueue _callbacks = new(clock, logger);
     private readonly ConcurrentDictionary<string, Script> _scripts = new(StringComparer.Ordinal);
 
-    public void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit) => _callbacks.Tell(news, command, limit);
+    public void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit) =>
+        _callbacks.Tell(news, command, limit);
 
-    public Task<StepResult> RunAsync(string name, ImmutableArray<string> command, TimeSpan limit, CancellationToken calledOff) =>
-        _scripts.GetOrAdd(name, _ => new(clock, logger)).RunAsync(name, command, limit, calledOff);
+    public Task<StepResult> RunAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan limit,
+        CancellationToken calledOff
+    ) => _scripts.GetOrAdd(name, _ => new(clock, logger)).RunAsync(name, command, limit, calledOff);
 
     /// <summary>Completes when all callbacks were told, or after <paramref name="patience"/>.</summary>
     public Task EndAsync(TimeSpan patience) => _callbacks.EndAsync(patience);

@@ -33,7 +33,12 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
     /// <param name="limit">Counted from its start. Before that it waits a few seconds for the end of an earlier run, and then fails.</param>
     /// <returns>Done when it ended with exit code 0 within <paramref name="limit"/>; past that it is killed.</returns>
     /// <exception cref="OperationCanceledException"><paramref name="calledOff"/> was signalled: it was killed, or never begun.</exception>
-    public async Task<StepResult> RunAsync(string name, ImmutableArray<string> command, TimeSpan limit, CancellationToken calledOff)
+    public async Task<StepResult> RunAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan limit,
+        CancellationToken calledOff
+    )
     {
         var begun = clock.GetTimestamp();
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // a start takes time, and the caller has none
@@ -50,7 +55,12 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
     }
 
     /// <returns>Why it failed; null: it did not.</returns>
-    private async Task<string?> TryAsync(string name, ImmutableArray<string> command, TimeSpan limit, CancellationToken calledOff)
+    private async Task<string?> TryAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan limit,
+        CancellationToken calledOff
+    )
     {
         try
         {
@@ -94,20 +104,26 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
     }
 
     /// <summary>What an exit code says; 126 and 127 are the shell's own where it cannot execute the program.</summary>
-    private static string? Problem(int exitCode) => exitCode switch
-    {
-        0 => null,
-        126 => "exit code 126: the program, or one that it calls, may not be executed",
-        127 => "exit code 127: the program, or one that it calls, is not there",
-        _ => $"exit code {exitCode}",
-    };
+    private static string? Problem(int exitCode) =>
+        exitCode switch
+        {
+            0 => null,
+            126 => "exit code 126: the program, or one that it calls, may not be executed",
+            127 => "exit code 127: the program, or one that it calls, is not there",
+            _ => $"exit code {exitCode}",
+        };
 
     private static bool TryStart(
         ImmutableArray<string> command,
         [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out Process? process,
-        [System.Diagnostics.CodeAnalysis.NotNullWhen(false)] out string? problem)
+        [System.Diagnostics.CodeAnalysis.NotNullWhen(false)] out string? problem
+    )
     {
-        var start = new ProcessStartInfo("/bin/sh", Shell.Concat(command)) { UseShellExecute = false, RedirectStandardInput = true };
+        var start = new ProcessStartInfo("/bin/sh", Shell.Concat(command))
+        {
+            UseShellExecute = false,
+            RedirectStandardInput = true,
+        };
         foreach (var name in start.Environment.Keys.Where(ProcessEnvironment.IsForTheAgentOnly).ToList())
         {
             start.Environment.Remove(name);

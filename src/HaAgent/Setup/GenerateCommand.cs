@@ -23,7 +23,9 @@ internal static class GenerateCommand
     {
         if (line.ConfigPath is { } taken && File.Exists(taken) && new FileInfo(taken).Length > 0)
         {
-            throw new ConfigurationException($"{taken} is there already, and nothing is written over it. Name another file, or remove this one first.");
+            throw new ConfigurationException(
+                $"{taken} is there already, and nothing is written over it. Name another file, or remove this one first."
+            );
         }
 
         var environment = ProcessEnvironment.Capture();
@@ -49,15 +51,21 @@ internal static class GenerateCommand
         return 0;
     }
 
-    private static async Task DescribeAsync(JsonObject root, string? dsn, IReadOnlyDictionary<string, string> environment)
+    private static async Task DescribeAsync(
+        JsonObject root,
+        string? dsn,
+        IReadOnlyDictionary<string, string> environment
+    )
     {
-        var connection = LibpqSettings.Read(dsn, environment) ?? throw new ConfigurationException("Failed to parse DSN string");
+        var connection = LibpqSettings.Read(dsn, environment)
+            ?? throw new ConfigurationException("Failed to parse DSN string");
         var postgresql = root["postgresql"]!.AsObject(); // the template has these
         var authentication = postgresql["authentication"]!.AsObject();
         var superuser = authentication["superuser"]!.AsObject();
         if (!connection.ContainsKey("user"))
         {
-            connection["user"] = environment.GetValueOrDefault("HAAGENT_SUPERUSER_USERNAME") ?? environment.GetValueOrDefault("PATRONI_SUPERUSER_USERNAME")
+            connection["user"] = environment.GetValueOrDefault("HAAGENT_SUPERUSER_USERNAME")
+                ?? environment.GetValueOrDefault("PATRONI_SUPERUSER_USERNAME")
                 ?? Environment.UserName;
         }
 
@@ -96,8 +104,12 @@ internal static class GenerateCommand
 
         var replication = authentication["replication"]!.AsObject();
         replication["username"] = server.ReplicationUser ?? replication["username"]?.DeepClone();
-        var address = ValueParsers.HostAndPort(ValueParsers.Text(postgresql["connect_address"]), 5432)?.Host ?? Placeholder.Text;
-        postgresql["connect_address"] = (address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address) + ":" + server.Settings["port"];
+        var address = ValueParsers.HostAndPort(ValueParsers.Text(postgresql["connect_address"]), 5432)?.Host
+            ?? Placeholder.Text;
+        postgresql["connect_address"] =
+            (address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address)
+            + ":"
+            + server.Settings["port"];
     }
 
     /// <summary>For its owner alone from the first byte on: it holds passwords.</summary>
@@ -111,12 +123,15 @@ internal static class GenerateCommand
             }
 
             OwnFile.Ensure(path);
-            using var file = new FileStream(path, new FileStreamOptions
-            {
-                Mode = FileMode.OpenOrCreate,
-                Access = FileAccess.Write,
-                UnixCreateMode = OwnerOnly,
-            });
+            using var file = new FileStream(
+                path,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.OpenOrCreate,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = OwnerOnly,
+                }
+            );
             File.SetUnixFileMode(file.SafeFileHandle, OwnerOnly);
             file.Write(Encoding.UTF8.GetBytes(text));
         }
@@ -134,10 +149,14 @@ internal static class GenerateCommand
             text.Append($"\nStill to be filled in, where it says {Placeholder.Text}: {string.Join(", ", open)}.");
         }
 
-        if (ValueParsers.HostAndPort(ValueParsers.Text(root["postgresql"]?["listen"]), 5432) is var (hosts, _)
-            && hosts.Split(',').All(host => host is "localhost" or "127.0.0.1" or "::1"))
+        if (
+            ValueParsers.HostAndPort(ValueParsers.Text(root["postgresql"]?["listen"]), 5432) is var (hosts, _)
+            && hosts.Split(',').All(host => host is "localhost" or "127.0.0.1" or "::1")
+        )
         {
-            text.Append($"\nPostgreSQL listens on {hosts} only, where no other member reaches it: correct postgresql.listen.");
+            text.Append(
+                $"\nPostgreSQL listens on {hosts} only, where no other member reaches it: correct postgresql.listen."
+            );
         }
 
         var argument = ShellWords.Quote(path);

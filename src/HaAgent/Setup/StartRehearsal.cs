@@ -24,14 +24,28 @@ internal static class StartRehearsal
     /// <param name="known">Lines that are there already: a setting is not reported twice.</param>
     /// <param name="ignoreListenPort">The option <c>-i</c>.</param>
     public static async Task<RehearsalResult> RunAsync(
-        LocalConfiguration local, ImmutableArray<string> known, bool ignoreListenPort, CancellationToken stop)
+        LocalConfiguration local,
+        ImmutableArray<string> known,
+        bool ignoreListenPort,
+        CancellationToken stop
+    )
     {
         var mistakes = new List<ConfigurationException>();
         ImmutableArray<string> warnings = [];
         if (DcsSections.Find(local.Root) is var (name, _))
         {
-            ReadAll(local.Root, root => EtcdOptions.Read(
-                root[name] as JsonObject ?? [], local.Scope, local.Namespace, local.Name.Value, name), mistakes);
+            ReadAll(
+                local.Root,
+                root =>
+                    EtcdOptions.Read(
+                        root[name] as JsonObject ?? [],
+                        local.Scope,
+                        local.Namespace,
+                        local.Name.Value,
+                        name
+                    ),
+                mistakes
+            );
         }
 
         ReadAll(local.Root, AgentOptions.ReadGuard, mistakes);
@@ -46,13 +60,21 @@ internal static class StartRehearsal
             var bootstrap = BootstrapOptions.Read(local.Root);
             var dynamic = bootstrap.Dcs;
             mistakes.AddRange(await ServerRehearsal.CheckAsync(postgres, dynamic, BoottimeTimeProvider.Instance, stop));
-            warnings = [.. ServerRehearsal.Warnings(postgres, dynamic).Distinct().Select(warning => "warning: " + warning)];
+            warnings =
+            [
+                .. ServerRehearsal.Warnings(postgres, dynamic).Distinct().Select(warning => "warning: " + warning),
+            ];
             warnings = warnings.AddRange(bootstrap.Warnings.Select(warning => "warning: " + warning));
         }
 
-        if (WatchdogOptions.Read(local.Root) is { Mode: WatchdogMode.Required, Device: var device } && WatchdogDevice.WhyClosed(device) is { } why)
+        if (
+            WatchdogOptions.Read(local.Root) is { Mode: WatchdogMode.Required, Device: var device }
+            && WatchdogDevice.WhyClosed(device) is { } why
+        )
         {
-            warnings = warnings.Add($"warning: watchdog.mode = 'required': this user cannot use the device, so the node would not lead ({why}).");
+            warnings = warnings.Add(
+                $"warning: watchdog.mode = 'required': this user cannot use the device, so the node would not lead ({why})."
+            );
         }
 
         ImmutableArray<string> problems =
@@ -81,7 +103,12 @@ internal static class StartRehearsal
             catch (ConfigurationException mistake)
             {
                 // It is missing because it was taken out here, so that is no mistake of the operator.
-                if (mistake.Setting is { } missing && takenOut.Exists(setting => setting == missing || setting.StartsWith(missing + ".", StringComparison.Ordinal)))
+                if (
+                    mistake.Setting is { } missing
+                    && takenOut.Exists(setting =>
+                        setting == missing || setting.StartsWith(missing + ".", StringComparison.Ordinal)
+                    )
+                )
                 {
                     return default;
                 }

@@ -12,7 +12,11 @@ internal static class ValidateCommand
         var environment = ProcessEnvironment.Capture();
         var local = LocalConfiguration.Load(line.ConfigPath, environment);
         var lines = await ConfigurationValidator.ValidateAsync(
-            local, environment.GetValueOrDefault("PATH") ?? "", line.IgnoreListenPort, CancellationToken.None);
+            local,
+            environment.GetValueOrDefault("PATH") ?? "",
+            line.IgnoreListenPort,
+            CancellationToken.None
+        );
         var rehearsal = await StartRehearsal.RunAsync(local, lines, line.IgnoreListenPort, CancellationToken.None);
         foreach (var text in lines.Concat(rehearsal.Problems).Concat(rehearsal.Warnings))
         {

@@ -37,16 +37,18 @@ internal sealed class SdNotify : IDisposable
 
         _manager = new(notifySocket[0] == '@' ? "\0" + notifySocket[1..] : notifySocket);
         _socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
-        if (long.TryParse(watchdogMicroseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var microseconds)
-            && microseconds > 0)
+        if (
+            long.TryParse(watchdogMicroseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var microseconds)
+            && microseconds > 0
+        )
         {
             WatchdogInterval = TimeSpan.FromMicroseconds(microseconds);
         }
     }
 
     /// <summary>From this process's environment.</summary>
-    public static SdNotify FromEnvironment() => new(
-        Environment.GetEnvironmentVariable("NOTIFY_SOCKET"), Environment.GetEnvironmentVariable("WATCHDOG_USEC"));
+    public static SdNotify FromEnvironment() =>
+        new(Environment.GetEnvironmentVariable("NOTIFY_SOCKET"), Environment.GetEnvironmentVariable("WATCHDOG_USEC"));
 
     /// <summary>
     /// How long the manager waits for <see cref="Watchdog"/> before it kills the agent; null: for ever.
@@ -79,13 +81,22 @@ internal sealed class SdNotify : IDisposable
     /// <summary>
     /// A reload begins; <see cref="Ready"/> ends it. Dated by CLOCK_MONOTONIC, as <c>Type=notify-reload</c> demands.
     /// </summary>
-    public bool Reloading() => Send(string.Create(
-        CultureInfo.InvariantCulture,
-        $"RELOADING=1\nMONOTONIC_USEC={LinuxClock.Nanoseconds(LinuxClock.Monotonic) / 1000}"));
+    public bool Reloading() =>
+        Send(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"RELOADING=1\nMONOTONIC_USEC={LinuxClock.Nanoseconds(LinuxClock.Monotonic) / 1000}"
+            )
+        );
 
     /// <summary>The end takes this much longer from now on.</summary>
-    public bool Stopping(TimeSpan longer) => SendWithStatus(string.Create(
-        CultureInfo.InvariantCulture, $"{ServiceState.Stopping}\nEXTEND_TIMEOUT_USEC={(long)longer.TotalMicroseconds}"));
+    public bool Stopping(TimeSpan longer) =>
+        SendWithStatus(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{ServiceState.Stopping}\nEXTEND_TIMEOUT_USEC={(long)longer.TotalMicroseconds}"
+            )
+        );
 
     /// <summary>Once per completed turn of the loop, whatever the store answered.</summary>
     public bool Watchdog() => Send("WATCHDOG=1");
@@ -104,7 +115,9 @@ internal sealed class SdNotify : IDisposable
         lock (_gate)
         {
             var isSent = TrySend(_socket, _isReadyOwed ? $"{ServiceState.Ready}\n{message}" : message);
-            _isReadyOwed = !isSent && (_isReadyOwed || message.StartsWith(ServiceState.Ready.ToString(), StringComparison.Ordinal));
+            _isReadyOwed =
+                !isSent
+                && (_isReadyOwed || message.StartsWith(ServiceState.Ready.ToString(), StringComparison.Ordinal));
             return isSent;
         }
     }

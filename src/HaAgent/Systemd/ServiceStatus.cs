@@ -7,7 +7,9 @@ namespace HaAgent.Systemd;
 /// The service is ready after the first completed turn, and each turn is a sign of life, whatever the store answered. If the store is down, the
 /// manager must not give up on the agent or kill it.
 /// </remarks>
-internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogger logger) : ISystemdNotifier, IDisposable
+internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogger logger)
+    : ISystemdNotifier,
+        IDisposable
 {
     private readonly SignOfLife _signOfLife = new(manager, clock);
     private readonly Lock _gate = new();
@@ -120,7 +122,11 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
         if (manager.WatchdogInterval is { } interval && interval < nextWithin * 2)
         {
             HostLog.WatchdogTooShort(
-                logger, interval.TotalSeconds, nextWithin.TotalSeconds, (nextWithin * 2).TotalSeconds);
+                logger,
+                interval.TotalSeconds,
+                nextWithin.TotalSeconds,
+                (nextWithin * 2).TotalSeconds
+            );
         }
     }
 }

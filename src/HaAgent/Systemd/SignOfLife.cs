@@ -14,12 +14,9 @@ internal sealed class SignOfLife(SdNotify systemd, TimeProvider clock, Action<Ac
     private long _askedAt;
 
     public SignOfLife(SdNotify systemd, TimeProvider clock)
-        : this(
-            systemd,
-            clock,
-            static work => ThreadPool.UnsafeQueueUserWorkItem(static todo => todo(), work, preferLocal: false))
-    {
-    }
+        : this(systemd, clock, static work =>
+            ThreadPool.UnsafeQueueUserWorkItem(static todo => todo(), work, preferLocal: false)
+        ) { }
 
     /// <summary>Once per completed turn.</summary>
     public void LoopHasTurned()

@@ -56,6 +56,9 @@ public class ProcessScopeTests
     }
 
     [Fact]
-    public void ParsesAMountPointWithASpace() => Assert.Equal(
-        new Mount("/tmp/a b", AllowsExecution: false), Mount.Parse(@"tmpfs /tmp/a\040b tmpfs rw,noexec,size=1k 0 0"));
+    public void ParsesAMountPointWithASpace() =>
+        Assert.Equal(
+            new Mount("/tmp/a b", AllowsExecution: false),
+            Mount.Parse(@"tmpfs /tmp/a\040b tmpfs rw,noexec,size=1k 0 0")
+        );
 }

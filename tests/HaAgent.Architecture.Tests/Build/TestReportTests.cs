@@ -44,7 +44,8 @@ public class TestReportTests
     [Fact]
     public void ListsTheTenSlowestTestsInOrder()
     {
-        var tests = Enumerable.Range(1, 12)
+        var tests = Enumerable
+            .Range(1, 12)
             .Select(seconds => new TestOutcome($"T{seconds}", Verdict.Passed, TimeSpan.FromSeconds(seconds)));
 
         var (exitCode, lines) = Summarize([.. tests]);

@@ -15,17 +15,26 @@ public sealed class The_local_configuration : IDisposable
     public void Reads_a_file_written_for_the_peer()
     {
         var configuration = Load(Sample.Yaml);
-        Assert.Equal((new NodeName("postgresql0"), "batman", "/db"), (configuration.Name, configuration.Scope, configuration.Namespace));
+        Assert.Equal(
+            (new NodeName("postgresql0"), "batman", "/db"),
+            (configuration.Name, configuration.Scope, configuration.Namespace)
+        );
         Assert.Equal("100", configuration.Text("bootstrap.dcs.postgresql.parameters.max_connections"));
         Assert.Equal("true", configuration.Text("bootstrap.dcs.postgresql.parameters.wal_log_hints"));
         Assert.Equal("on", configuration.Text("bootstrap.dcs.postgresql.parameters.hot_standby"));
-        Assert.Equal("""[{"encoding":"UTF8"},"data-checksums"]""", configuration.Node("bootstrap.initdb")!.ToJsonString());
+        Assert.Equal(
+            """[{"encoding":"UTF8"},"data-checksums"]""",
+            configuration.Node("bootstrap.initdb")!.ToJsonString()
+        );
         Assert.Equal("416", configuration.Text("log.mode"));
         Assert.Equal("false", configuration.Text("watchdog.mode"));
         Assert.Null(configuration.Node("postgresql.authentication.replication.unknown"));
         Assert.Empty(configuration.Warnings);
 
-        var read = HaSettingsReader.Read(configuration.Section("bootstrap")!["dcs"]!.AsObject(), configuration.ToLocalSettings());
+        var read = HaSettingsReader.Read(
+            configuration.Section("bootstrap")!["dcs"]!.AsObject(),
+            configuration.ToLocalSettings()
+        );
         var settings = Assert.IsType<HaSettingsReading.Accepted>(read);
         Assert.Empty(settings.Notices);
         Assert.True(settings.Settings is { UsePgRewind: true, UseSlots: true, MayBootstrap: true, Unsupported: [] });
@@ -45,12 +54,22 @@ public sealed class The_local_configuration : IDisposable
     }
 
     [Theory]
-    [InlineData("- a\n", "invalid config file"), InlineData("", "invalid config file"), InlineData("text\n", "invalid config file")]
+    [
+        InlineData("- a\n", "invalid config file"),
+        InlineData("", "invalid config file"),
+        InlineData("text\n", "invalid config file")
+    ]
     [InlineData("{}\n", "Config is empty.")]
-    [InlineData("name: __patroni_strict_sync_replica_placeholder__\n",
-        "Node 'name' can't be set to '__patroni_strict_sync_replica_placeholder__'")]
+    [InlineData(
+        "name: __patroni_strict_sync_replica_placeholder__\n",
+        "Node 'name' can't be set to '__patroni_strict_sync_replica_placeholder__'"
+    )]
     public void Refuses_what_is_no_configuration(string yaml, string starts) =>
-        Assert.StartsWith(starts, Assert.Throws<ConfigurationException>(() => Load(yaml)).Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            starts,
+            Assert.Throws<ConfigurationException>(() => Load(yaml)).Message,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Names_file_line_and_column_of_malformed_yaml()
@@ -71,8 +90,10 @@ public sealed class The_local_configuration : IDisposable
 
     [Fact]
     public void Refuses_a_device() =>
-        Assert.Equal("invalid config path",
-            Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load("/dev/null", Env.Empty)).Message);
+        Assert.Equal(
+            "invalid config path",
+            Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load("/dev/null", Env.Empty)).Message
+        );
 
     [Fact]
     public void Says_so_when_there_is_neither_file_nor_environment()
@@ -86,14 +107,24 @@ public sealed class The_local_configuration : IDisposable
     {
         var configuration = LocalConfiguration.Load("/nowhere/x.yml", Env.Of(("PATRONI_NAME", "a")));
         Assert.Equal(new NodeName("a"), configuration.Name);
-        Assert.Equal(["'/nowhere/x.yml' does not exist; the configuration comes from the environment alone."], configuration.Warnings);
+        Assert.Equal(
+            ["'/nowhere/x.yml' does not exist; the configuration comes from the environment alone."],
+            configuration.Warnings
+        );
     }
 
     [Fact]
     public void Takes_inline_yaml_instead_of_all_other_variables()
     {
-        var environment = Env.Of(("PATRONI_CONFIGURATION", "name: inline\nscope: s\n"), ("PATRONI_NAME", "other"), ("PATRONI_LOG_LEVEL", "DEBUG"));
-        Assert.Equal("""{"name":"inline","scope":"s"}""", LocalConfiguration.Load(null, environment).Root.ToJsonString());
+        var environment = Env.Of(
+            ("PATRONI_CONFIGURATION", "name: inline\nscope: s\n"),
+            ("PATRONI_NAME", "other"),
+            ("PATRONI_LOG_LEVEL", "DEBUG")
+        );
+        Assert.Equal(
+            """{"name":"inline","scope":"s"}""",
+            LocalConfiguration.Load(null, environment).Root.ToJsonString()
+        );
         var both = Env.Of(("PATRONI_CONFIGURATION", "name: peer\n"), ("HAAGENT_CONFIGURATION", "name: own\n"));
         Assert.Equal(new NodeName("own"), LocalConfiguration.Load(null, both).Name);
     }
@@ -101,18 +132,21 @@ public sealed class The_local_configuration : IDisposable
     [Fact]
     public void Understands_the_oldest_user_sections()
     {
-        var postgresql = Load("""
+        var postgresql = Load(
+            """
             scope: s
             postgresql:
               name: old
               replication: {username: r, password: x, network: 127.0.0.1/32}
               superuser: {username: s, password: y}
               pg_rewind: {username: w, password: z}
-            """);
+            """
+        );
         Assert.Equal(new NodeName("old"), postgresql.Name);
         Assert.Equal(
             """{"replication":{"username":"r","password":"x"},"superuser":{"username":"w","password":"z"}}""",
-            postgresql.Node("postgresql.authentication")!.ToJsonString());
+            postgresql.Node("postgresql.authentication")!.ToJsonString()
+        );
         Assert.Equal("true", postgresql.Text("postgresql.use_pg_rewind"));
     }
 
@@ -120,11 +154,19 @@ public sealed class The_local_configuration : IDisposable
     public void Makes_empty_sections_of_falsy_values()
     {
         var root = Load("name: a\ntags:\nrestapi: ''\nlog: []\nbootstrap: 0\nnamespace: ''\n").Root;
-        Assert.Equal("""{"name":"a","tags":{},"restapi":{},"log":{},"bootstrap":{},"namespace":""}""", root.ToJsonString());
+        Assert.Equal(
+            """{"name":"a","tags":{},"restapi":{},"log":{},"bootstrap":{},"namespace":""}""",
+            root.ToJsonString()
+        );
     }
 
     [Theory]
-    [InlineData("name: a\n", "/service"), InlineData("namespace: x\n", "/x"), InlineData("namespace: /x/y/\n", "/x/y"), InlineData("namespace: /\n", "")]
+    [
+        InlineData("name: a\n", "/service"),
+        InlineData("namespace: x\n", "/x"),
+        InlineData("namespace: /x/y/\n", "/x/y"),
+        InlineData("namespace: /\n", "")
+    ]
     public void Normalises_the_namespace(string yaml, string expected) => Assert.Equal(expected, Load(yaml).Namespace);
 
     [Fact]
@@ -151,7 +193,11 @@ public class The_environment
     [InlineData("LOG_MODE", "0644", """{"log":{"mode":420}}""")]
     [InlineData("LOG_FILE_NUM", "x", "{}")]
     [InlineData("LOG_DEDUPLICATE_HEARTBEAT_LOGS", "yes", """{"log":{"deduplicate_heartbeat_logs":true}}""")]
-    [InlineData("LOG_LOGGERS", "patroni.ha: DEBUG, x: INFO", """{"log":{"loggers":{"patroni.ha":"DEBUG","x":"INFO"}}}""")]
+    [InlineData(
+        "LOG_LOGGERS",
+        "patroni.ha: DEBUG, x: INFO",
+        """{"log":{"loggers":{"patroni.ha":"DEBUG","x":"INFO"}}}"""
+    )]
     [InlineData("LOG_FORMAT", "%(message)s", """{"log":{"format":"%(message)s"}}""")]
     [InlineData("LOG_FORMAT", "message, asctime", """{"log":{"format":["message","asctime"]}}""")]
     [InlineData("LOGLEVEL", "DEBUG", """{"log":{"level":"DEBUG"}}""")]
@@ -161,7 +207,11 @@ public class The_environment
     [InlineData("RESTAPI_HTTP_EXTRA_HEADERS", "X-A: b", """{"restapi":{"http_extra_headers":{"X-A":"b"}}}""")]
     [InlineData("POSTGRESQL_BIN_PG_CTL", "p", """{"postgresql":{"bin_name":{"pg_ctl":"p"}}}""")]
     [InlineData("POSTGRESQL_BIN_IS_READY", "p", """{"postgresql":{"bin_name":{"pg_isready":"p"}}}""")]
-    [InlineData("SUPERUSER_SSLMODE", "require", """{"postgresql":{"authentication":{"superuser":{"sslmode":"require"}}}}""")]
+    [InlineData(
+        "SUPERUSER_SSLMODE",
+        "require",
+        """{"postgresql":{"authentication":{"superuser":{"sslmode":"require"}}}}"""
+    )]
     [InlineData("ETCD3_HOSTS", "h1:2379,h2:2379", """{"etcd3":{"hosts":["h1:2379","h2:2379"]}}""")]
     [InlineData("ETCD3_HOSTS", "- h1:2379\n- h2:2379", """{"etcd3":{"hosts":["h1:2379","h2:2379"]}}""")]
     [InlineData("ETCD3_HOSTS", "'h1:2379','h2:2379'", """{"etcd3":{"hosts":["h1:2379","h2:2379"]}}""")]
@@ -174,7 +224,12 @@ public class The_environment
     [InlineData("KUBERNETES_LABELS", "{a: b}", """{"kubernetes":{"labels":{"a":"b"}}}""")]
     [InlineData("RETRIABLE_HTTP_CODES", "503", """{"kubernetes":{"retriable_http_codes":[503]}}""")]
     [InlineData("RAFT_MIN_TIMEOUT", "0.5", """{"raft":{"min_timeout":0.5}}""")]
-    [InlineData("CITUS_HOST", "h", "{}"), InlineData("CONSUL_USERNAME", "u", "{}"), InlineData("NAME", "", "{}"), InlineData("WHATEVER", "1", "{}")]
+    [
+        InlineData("CITUS_HOST", "h", "{}"),
+        InlineData("CONSUL_USERNAME", "u", "{}"),
+        InlineData("NAME", "", "{}"),
+        InlineData("WHATEVER", "1", "{}")
+    ]
     public void Becomes_values_under_either_prefix(string name, string value, string expected)
     {
         foreach (var prefix in new[] { "PATRONI_", "HAAGENT_" })
@@ -186,20 +241,42 @@ public class The_environment
     [Fact]
     public void Prefers_the_own_prefix_and_the_new_names()
     {
-        var overlay = EnvironmentOverlay.Read(Env.Of(
-            ("HAAGENT_NAME", "own"), ("PATRONI_NAME", "peer"), ("PATRONI_LOGLEVEL", "DEBUG"), ("PATRONI_LOG_LEVEL", "ERROR"),
-            ("HAAGENT_SCOPE", ""), ("PATRONI_SCOPE", "s")));
-        Assert.Equal(("own", "ERROR", "s"),
-            (overlay.Patch["name"]!.ToString(), overlay.Patch["log"]!["level"]!.ToString(), overlay.Patch["scope"]!.ToString()));
+        var overlay = EnvironmentOverlay.Read(
+            Env.Of(
+                ("HAAGENT_NAME", "own"),
+                ("PATRONI_NAME", "peer"),
+                ("PATRONI_LOGLEVEL", "DEBUG"),
+                ("PATRONI_LOG_LEVEL", "ERROR"),
+                ("HAAGENT_SCOPE", ""),
+                ("PATRONI_SCOPE", "s")
+            )
+        );
+        Assert.Equal(
+            ("own", "ERROR", "s"),
+            (
+                overlay.Patch["name"]!.ToString(),
+                overlay.Patch["log"]!["level"]!.ToString(),
+                overlay.Patch["scope"]!.ToString()
+            )
+        );
     }
 
     [Fact]
     public void Is_merged_into_the_sections_of_the_file()
     {
         using var folder = new TemporaryFolder();
-        var path = folder.File("x.yml", "name: a\npostgresql: {authentication: {superuser: {username: s, password: p}}}\n");
-        var configuration = LocalConfiguration.Load(path, Env.Of(("PATRONI_SUPERUSER_PASSWORD", "secret"), ("PATRONI_NAME", "b")));
-        Assert.Equal("""{"superuser":{"username":"s","password":"secret"}}""", configuration.Node("postgresql.authentication")!.ToJsonString());
+        var path = folder.File(
+            "x.yml",
+            "name: a\npostgresql: {authentication: {superuser: {username: s, password: p}}}\n"
+        );
+        var configuration = LocalConfiguration.Load(
+            path,
+            Env.Of(("PATRONI_SUPERUSER_PASSWORD", "secret"), ("PATRONI_NAME", "b"))
+        );
+        Assert.Equal(
+            """{"superuser":{"username":"s","password":"secret"}}""",
+            configuration.Node("postgresql.authentication")!.ToJsonString()
+        );
         Assert.Equal(new NodeName("b"), configuration.Name);
         Assert.Equal(["PATRONI_NAME", "PATRONI_SUPERUSER_PASSWORD"], configuration.RecognisedVariables.Order());
     }
@@ -210,7 +287,10 @@ public class The_environment
         var overlay = EnvironmentOverlay.Read(Env.Of(("PATRONI_ETCD3_HOSTS", "[a, b"), ("PATRONI_NAME", "n")));
         Assert.Equal("""{"name":"n"}""", overlay.Patch.ToJsonString());
         Assert.StartsWith(
-            "PATRONI_ETCD3_HOSTS, line ", Assert.Single(overlay.Errors).Error.Message, StringComparison.Ordinal);
+            "PATRONI_ETCD3_HOSTS, line ",
+            Assert.Single(overlay.Errors).Error.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -233,7 +313,10 @@ public sealed class The_run_directory : IDisposable
         var asked = Path.Combine(_folder.Path, "run");
         var environment = Env.Of(("HAAGENT_RUN_DIR", asked), ("HAAGENT_NAME", "a"), ("RUNTIME_DIRECTORY", "/never"));
         Assert.Equal(asked, RunDirectory.Choose(LocalConfiguration.Load(null, environment), environment));
-        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(asked));
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+            File.GetUnixFileMode(asked)
+        );
     }
 
     [Fact]
@@ -249,7 +332,9 @@ public sealed class The_run_directory : IDisposable
     {
         var file = _folder.File("file", "");
         var environment = Env.Of(("HAAGENT_RUN_DIR", file), ("HAAGENT_NAME", "a"));
-        var error = Assert.Throws<ConfigurationException>(() => RunDirectory.Choose(LocalConfiguration.Load(null, environment), environment));
+        var error = Assert.Throws<ConfigurationException>(() =>
+            RunDirectory.Choose(LocalConfiguration.Load(null, environment), environment)
+        );
         Assert.Equal(("haagent.run_dir", file), (error.Setting, error.Value));
     }
 
@@ -262,7 +347,10 @@ public sealed class The_run_directory : IDisposable
         File.CreateSymbolicLink(link, mine);
         Assert.Throws<ConfigurationException>(() => RunDirectory.InTemporary(link));
         var open = Directory.CreateDirectory(Path.Combine(_folder.Path, "open")).FullName;
-        File.SetUnixFileMode(open, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.OtherWrite);
+        File.SetUnixFileMode(
+            open,
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.OtherWrite
+        );
         Assert.Throws<ConfigurationException>(() => RunDirectory.InTemporary(open));
     }
 }

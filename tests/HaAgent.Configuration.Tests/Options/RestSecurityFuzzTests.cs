@@ -8,48 +8,71 @@ namespace HaAgent.Configuration.Tests.Options;
 public class RestSecurityFuzzTests
 {
     private static readonly Gen<string> Hostile = Gen.OneOf(
-        "null", "true", "0", "1e999", "\"\"", "\" \"", "\",\"", "\":\"", "\"a\\u0000b\"", "[]", "[null]", "[\"\"]",
-        "[[\"db1\"]]", "{}", "{\"username\":\"a\"}", "{\"username\":\"\",\"password\":\"\"}", "\"a:b\"", "\"required\"",
-        "{\"username\":\"a\",\"password\":{}}", "[\"10.0.0.0/99999999999\"]", "[\"::1/\"]", "[\"fe80::1%\"]");
+        "null",
+        "true",
+        "0",
+        "1e999",
+        "\"\"",
+        "\" \"",
+        "\",\"",
+        "\":\"",
+        "\"a\\u0000b\"",
+        "[]",
+        "[null]",
+        "[\"\"]",
+        "[[\"db1\"]]",
+        "{}",
+        "{\"username\":\"a\"}",
+        "{\"username\":\"\",\"password\":\"\"}",
+        "\"a:b\"",
+        "\"required\"",
+        "{\"username\":\"a\",\"password\":{}}",
+        "[\"10.0.0.0/99999999999\"]",
+        "[\"::1/\"]",
+        "[\"fe80::1%\"]"
+    );
 
     private static readonly Gen<(string Key, string Json)> Valid = Gen.OneOf(
         ("authentication", """{"username":"a","password":"b"}"""),
         ("auth", "\"a:b\""),
         ("allowlist", """["10.0.0.0/8","db1"]"""),
         ("allowlist_include_members", "true"),
-        ("verify_client", "\"required\""));
+        ("verify_client", "\"required\"")
+    );
 
     private static readonly Gen<(string Key, string Json)> Setting = Gen.OneOf(
         Valid,
         Gen.Select(Valid, Hostile, (setting, json) => (setting.Key, json)),
         Gen.String[Gen.Char["0129.:/[]af-"], 0, 18].Select(entry => ("allowlist", $"[\"{entry}\"]")),
-        Gen.Select(Valid, Gen.Int[0, 30], Gen.String[Gen.Char["aeilstA_- "], 0, 2],
-            (setting, at, typo) => (Misspell(setting.Key, at, typo), setting.Json)));
+        Gen.Select(Valid, Gen.Int[0, 30], Gen.String[Gen.Char["aeilstA_- "], 0, 2], (setting, at, typo) =>
+            (Misspell(setting.Key, at, typo), setting.Json)
+        )
+    );
 
     [Fact]
     public void NeverLeavesTheApiOpen_WhenAProtectionKeyIsPresent() => Fuzz.Check(Setting.Array[1, 2], settings =>
-    {
-        var section = new JsonObject { ["listen"] = "0.0.0.0:8008" };
-        foreach (var (key, json) in settings)
         {
-            section[key] = JsonNode.Parse(json);
-        }
+            var section = new JsonObject { ["listen"] = "0.0.0.0:8008" };
+            foreach (var (key, json) in settings)
+            {
+                section[key] = JsonNode.Parse(json);
+            }
 
-        RestApiOptions options;
-        try
-        {
-            options = RestApiOptions.Read(new JsonObject { ["restapi"] = section });
-        }
-        catch (ConfigurationException refusal)
-        {
-            Assert.StartsWith("restapi.", refusal.Message, StringComparison.Ordinal);
-            return;
-        }
+            RestApiOptions options;
+            try
+            {
+                options = RestApiOptions.Read(new JsonObject { ["restapi"] = section });
+            }
+            catch (ConfigurationException refusal)
+            {
+                Assert.StartsWith("restapi.", refusal.Message, StringComparison.Ordinal);
+                return;
+            }
 
-        var isOpen = options is { Authentication: null, Allowlist: [], AllowlistIncludeMembers: false, Tls: null };
-        var isSwitchedOff = section.Count == 2 && ValueParsers.Bool(section["allowlist_include_members"]) == false;
-        Assert.True(!isOpen || isSwitchedOff, section.ToJsonString());
-    });
+            var isOpen = options is { Authentication: null, Allowlist: [], AllowlistIncludeMembers: false, Tls: null };
+            var isSwitchedOff = section.Count == 2 && ValueParsers.Bool(section["allowlist_include_members"]) == false;
+            Assert.True(!isOpen || isSwitchedOff, section.ToJsonString());
+        });
 
     /// <summary>Replaces one character by up to two others. Two edits would turn a short key into any word.</summary>
     private static string Misspell(string key, int at, string typo)

@@ -127,14 +127,16 @@ public sealed class RestSecurityTests : IDisposable
         Assert.Null(Record.Exception(() => RestApiOptions.Read(Load(restapi).Root)));
 
     [Fact]
-    public async Task ValidationReportsAnAllowlistName_WhenItDoesNotExist() => Assert.Contains(
-        await ValidateAsync(Load("allowlist: [no-such-host.invalid]")),
-        line => line.StartsWith("restapi.allowlist no-such-host.invalid ", StringComparison.Ordinal));
+    public async Task ValidationReportsAnAllowlistName_WhenItDoesNotExist() =>
+        Assert.Contains(await ValidateAsync(Load("allowlist: [no-such-host.invalid]")), line =>
+            line.StartsWith("restapi.allowlist no-such-host.invalid ", StringComparison.Ordinal)
+        );
 
     private static async Task AssertRefusedAsync(LocalConfiguration local, string setting)
     {
-        var refusal = await Assert.ThrowsAsync<ConfigurationException>(
-            () => StartupCheck.RunAsync(local, TestContext.Current.CancellationToken));
+        var refusal = await Assert.ThrowsAsync<ConfigurationException>(() =>
+            StartupCheck.RunAsync(local, TestContext.Current.CancellationToken)
+        );
         Assert.Equal(setting, refusal.Setting);
 
         var lines = await ValidateAsync(local);

@@ -7,14 +7,34 @@ namespace HaAgent.Configuration.Tests.Rules;
 public class Settings_that_this_version_lacks
 {
     [Theory]
-    [InlineData("citus: {group: 0, database: x}", "citus: this version does not run Citus clusters. Remove the section, or keep Patroni on these nodes.")]
-    [InlineData("zookeeper: {hosts: [a]}", "zookeeper: this version keeps its state in etcd only. Remove the section and give etcd3.")]
-    [InlineData("exhibitor: {hosts: [a]}", "exhibitor: this version keeps its state in etcd only. Remove the section and give etcd3.")]
-    [InlineData("kubernetes: {labels: {a: b}}", "kubernetes: this version keeps its state in etcd only. Remove the section and give etcd3.")]
-    [InlineData("raft: {self_addr: 'a:1'}", "raft: this version keeps its state in etcd only. Remove the section and give etcd3.")]
-    [InlineData("consul: {host: a}", "consul: Consul is planned, but not in this version. Remove the section and give etcd3.")]
-    [InlineData("bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",
-        "bootstrap.dcs.postgresql.pre_promote = '(a command that cannot be run as it is written)': this version cannot honour it. Remove it.")]
+    [InlineData(
+        "citus: {group: 0, database: x}",
+        "citus: this version does not run Citus clusters. Remove the section, or keep Patroni on these nodes."
+    )]
+    [InlineData(
+        "zookeeper: {hosts: [a]}",
+        "zookeeper: this version keeps its state in etcd only. Remove the section and give etcd3."
+    )]
+    [InlineData(
+        "exhibitor: {hosts: [a]}",
+        "exhibitor: this version keeps its state in etcd only. Remove the section and give etcd3."
+    )]
+    [InlineData(
+        "kubernetes: {labels: {a: b}}",
+        "kubernetes: this version keeps its state in etcd only. Remove the section and give etcd3."
+    )]
+    [InlineData(
+        "raft: {self_addr: 'a:1'}",
+        "raft: this version keeps its state in etcd only. Remove the section and give etcd3."
+    )]
+    [InlineData(
+        "consul: {host: a}",
+        "consul: Consul is planned, but not in this version. Remove the section and give etcd3."
+    )]
+    [InlineData(
+        "bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",
+        "bootstrap.dcs.postgresql.pre_promote = '(a command that cannot be run as it is written)': this version cannot honour it. Remove it."
+    )]
     public void Are_refused_where_ignoring_them_could_do_harm(string yaml, string sentence)
     {
         var findings = Check(yaml);
@@ -23,10 +43,18 @@ public class Settings_that_this_version_lacks
     }
 
     [Theory]
-    [InlineData("bootstrap: {users: {admin: {password: x}}}",
-        "bootstrap.users: User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users.")]
-    [InlineData("watchdog: {mode: sometimes}", "watchdog.mode = 'sometimes': expected off, automatic or required; off is used.")]
-    [InlineData("etcd: {host: 'a:2379'}", "etcd: this section is served through etcd's v3 protocol, as if it were named etcd3. Name it so.")]
+    [InlineData(
+        "bootstrap: {users: {admin: {password: x}}}",
+        "bootstrap.users: User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users."
+    )]
+    [InlineData(
+        "watchdog: {mode: sometimes}",
+        "watchdog.mode = 'sometimes': expected off, automatic or required; off is used."
+    )]
+    [InlineData(
+        "etcd: {host: 'a:2379'}",
+        "etcd: this section is served through etcd's v3 protocol, as if it were named etcd3. Name it so."
+    )]
     public void Are_noticed_once_otherwise(string yaml, string sentence)
     {
         var findings = Check(yaml);
@@ -35,8 +63,18 @@ public class Settings_that_this_version_lacks
     }
 
     [Theory]
-    [InlineData("watchdog: {mode: off}"), InlineData("watchdog: {}"), InlineData("citus: {}"), InlineData("raft:"), InlineData("postgresql: {callbacks: {on_start: x}, pre_promote: x, before_stop: x}")]
-    [InlineData("bootstrap: {method: initdb}"), InlineData("bootstrap: {method: nothing_there, dcs: {synchronous_mode: off}}"), InlineData("restapi: {verify_client: none}")]
+    [
+        InlineData("watchdog: {mode: off}"),
+        InlineData("watchdog: {}"),
+        InlineData("citus: {}"),
+        InlineData("raft:"),
+        InlineData("postgresql: {callbacks: {on_start: x}, pre_promote: x, before_stop: x}")
+    ]
+    [
+        InlineData("bootstrap: {method: initdb}"),
+        InlineData("bootstrap: {method: nothing_there, dcs: {synchronous_mode: off}}"),
+        InlineData("restapi: {verify_client: none}")
+    ]
     [InlineData("restapi: {certfile: /x.pem, verify_client: required}")]
     public void Are_no_matter_when_they_are_off_or_empty(string yaml)
     {
@@ -61,5 +99,6 @@ public class Settings_that_this_version_lacks
         Assert.StartsWith("etcd3: the section etcd is there too", findings.Notices[1], StringComparison.Ordinal);
     }
 
-    private static OptionFindings Check(string yaml) => AgentOptionsRules.Check((JsonObject)Yaml11.Parse(yaml, "test")!);
+    private static OptionFindings Check(string yaml) =>
+        AgentOptionsRules.Check((JsonObject)Yaml11.Parse(yaml, "test")!);
 }

@@ -21,7 +21,10 @@ public class Lease_times
         for (var seconds = 2; seconds < 3600; seconds++)
         {
             var times = LeaseTimes.From(Given.Now, TimeSpan.FromSeconds(seconds));
-            Assert.True(times.SentAt < times.FenceAt && times.FenceAt < times.GuardAt && times.GuardAt < times.LeaseEnd, $"{seconds} s");
+            Assert.True(
+                times.SentAt < times.FenceAt && times.FenceAt < times.GuardAt && times.GuardAt < times.LeaseEnd,
+                $"{seconds} s"
+            );
             Assert.True(times.LeaseEnd - times.SentAt < TimeSpan.FromSeconds(seconds), $"{seconds} s");
         }
     }
@@ -37,12 +40,21 @@ public class Lease_times
                 var times = LeaseTimes.From(Given.Now, TimeSpan.FromSeconds(ttl));
                 var every = times.RenewEvery(loopWait, TimeSpan.FromSeconds(retry));
                 Assert.True(every > TimeSpan.Zero && every <= loopWait, $"ttl {ttl} retry {retry}: every {every}");
-                Assert.True(times.SentAt + every + TimeSpan.FromSeconds(retry) <= times.FenceAt, $"ttl {ttl} retry {retry}");
+                Assert.True(
+                    times.SentAt + every + TimeSpan.FromSeconds(retry) <= times.FenceAt,
+                    $"ttl {ttl} retry {retry}"
+                );
             }
         }
     }
 
     [Fact]
     public void Renew_once_a_cycle_with_the_defaults() =>
-        Assert.Equal(10, LeaseTimes.From(Given.Now, TimeSpan.FromSeconds(30)).RenewEvery(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10)).TotalSeconds);
+        Assert.Equal(
+            10,
+            LeaseTimes
+                .From(Given.Now, TimeSpan.FromSeconds(30))
+                .RenewEvery(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10))
+                .TotalSeconds
+        );
 }

@@ -11,7 +11,9 @@ public class Orders_to_the_guard
     {
         NodeView view = Given.Primary().WithLease(TimeSpan.FromSeconds(3));
         Assert.Equal(
-            new GuardOrder.Arm(view.Authority.GuardAt, view.Authority.Until, view.State.Leadership.LeaseId), GuardOrders.For(view));
+            new GuardOrder.Arm(view.Authority.GuardAt, view.Authority.Until, view.State.Leadership.LeaseId),
+            GuardOrders.For(view)
+        );
     }
 
     [Fact]
@@ -29,10 +31,17 @@ public class Orders_to_the_guard
     [Fact]
     public void Keep_it_armed_while_a_promotion_or_a_start_as_primary_is_under_way()
     {
-        Assert.IsType<GuardOrder.Arm>(GuardOrders.For(
-            Given.Replica("a").WithLease(TimeSpan.Zero).Job(new JobSpec.Promote(default, Given.Now))));
-        Assert.IsType<GuardOrder.Arm>(GuardOrders.For(
-            Given.Stopped("a").WithLease(TimeSpan.Zero).Job(new JobSpec.StartPrimary(Given.Now, default, "starting"))));
+        Assert.IsType<GuardOrder.Arm>(
+            GuardOrders.For(Given.Replica("a").WithLease(TimeSpan.Zero).Job(new JobSpec.Promote(default, Given.Now)))
+        );
+        Assert.IsType<GuardOrder.Arm>(
+            GuardOrders.For(
+                Given
+                    .Stopped("a")
+                    .WithLease(TimeSpan.Zero)
+                    .Job(new JobSpec.StartPrimary(Given.Now, default, "starting"))
+            )
+        );
     }
 
     [Fact]
@@ -49,8 +58,12 @@ public class Orders_to_the_guard
 
     [Fact]
     public void Leave_it_armed_while_the_ladder_is_at_work() =>
-        Assert.Equal(new GuardOrder.Leave(), GuardOrders.For(
-            Given.Primary().WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { Fencing = true }))));
+        Assert.Equal(
+            new GuardOrder.Leave(),
+            GuardOrders.For(
+                Given.Primary().WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { Fencing = true }))
+            )
+        );
 
     [Fact]
     public void Leave_it_armed_when_a_writable_server_has_no_right_any_more() =>
@@ -58,29 +71,84 @@ public class Orders_to_the_guard
 
     [Fact]
     public void Disarm_it_once_the_server_of_a_hand_over_is_down_though_its_archiver_lingers() =>
-        Assert.Equal(new GuardOrder.Disarm(), GuardOrders.For(
-            Given.Primary().WithLease(TimeSpan.Zero).State(s => s.With(new()
-            {
-                Operation = Given.Down(new("b"), new(0x5000001), new(1), downAt: Given.Now, released: true, false, []),
-            }))));
+        Assert.Equal(
+            new GuardOrder.Disarm(),
+            GuardOrders.For(
+                Given
+                    .Primary()
+                    .WithLease(TimeSpan.Zero)
+                    .State(s =>
+                        s.With(
+                            new()
+                            {
+                                Operation = Given.Down(
+                                    new("b"),
+                                    new(0x5000001),
+                                    new(1),
+                                    downAt: Given.Now,
+                                    released: true,
+                                    false,
+                                    []
+                                ),
+                            }
+                        )
+                    )
+            )
+        );
 
     [Fact]
     public void Watch_a_server_that_was_started_after_the_one_of_a_hand_over_was_down() =>
-        Assert.IsType<GuardOrder.Arm>(GuardOrders.For(
-            Given.Primary().WithLease(TimeSpan.Zero).State(s => s.With(new()
-            {
-                Operation = Given.Down(new("b"), new(0x5000001), new(1), downAt: Given.Now - TimeSpan.FromHours(2), released: false, false, []),
-            }))));
+        Assert.IsType<GuardOrder.Arm>(
+            GuardOrders.For(
+                Given
+                    .Primary()
+                    .WithLease(TimeSpan.Zero)
+                    .State(s =>
+                        s.With(
+                            new()
+                            {
+                                Operation = Given.Down(
+                                    new("b"),
+                                    new(0x5000001),
+                                    new(1),
+                                    downAt: Given.Now - TimeSpan.FromHours(2),
+                                    released: false,
+                                    false,
+                                    []
+                                ),
+                            }
+                        )
+                    )
+            )
+        );
 
     [Fact]
     public void Do_not_begin_anew_after_a_firing_while_a_start_is_under_way() =>
-        Assert.Equal(new GuardOrder.Leave(), GuardOrders.For(Fired(
-            Given.Stopped("a").LeadBy("b").Job(new JobSpec.StartPrimary(Given.Now, TimeSpan.FromSeconds(60), "starting primary after failure")))));
+        Assert.Equal(
+            new GuardOrder.Leave(),
+            GuardOrders.For(
+                Fired(
+                    Given
+                        .Stopped("a")
+                        .LeadBy("b")
+                        .Job(
+                            new JobSpec.StartPrimary(
+                                Given.Now,
+                                TimeSpan.FromSeconds(60),
+                                "starting primary after failure"
+                            )
+                        )
+                )
+            )
+        );
 
     [Fact]
     public void Begin_anew_after_a_firing_only_when_the_server_is_gone_and_the_key_is_known_to_be_given_up()
     {
-        Assert.Equal(new GuardOrder.Leave(), GuardOrders.For(Given.Stopped("a").LeadBy("b").Guard(g => g with { Fired = true })));
+        Assert.Equal(
+            new GuardOrder.Leave(),
+            GuardOrders.For(Given.Stopped("a").LeadBy("b").Guard(g => g with { Fired = true }))
+        );
         Assert.Equal(new GuardOrder.Leave(), GuardOrders.For(Fired(Given.Stopped("a").LeadBy("a"))));
         Assert.Equal(new GuardOrder.Leave(), GuardOrders.For(Fired(Given.Stopped().StoreSilent())));
         Assert.Equal(new GuardOrder.Reset(), GuardOrders.For(Fired(Given.Stopped("a").LeadBy("b"))));

@@ -25,15 +25,29 @@ public class The_proof_of_safety
             c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { GuardAt = sent + length } },
             c => c with { Times = (sent, length) => LeaseTimes.From(sent + Ms(1), length) }, // counted from later than the sending
         ],
-        ["LeaseTimes.ClockRateError"] = [c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { LeaseEnd = sent + length } }],
-        ["LeaseTimes.RenewEvery"] = [c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { FenceAt = sent + Ms(1000) } }],
+        ["LeaseTimes.ClockRateError"] =
+        [
+            c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { LeaseEnd = sent + length } },
+        ],
+        ["LeaseTimes.RenewEvery"] =
+        [
+            c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { FenceAt = sent + Ms(1000) } },
+        ],
         ["FenceLadder.ShortestOrderly"] = [c => c with { ShortestOrderlyStop = Ms(900) }],
         ["FenceLadder.LastChance"] = [c => c with { LastChance = Ms(450) }],
-        ["FenceLadder.BetweenKills"] = [c => c with { BetweenKills = Ms(400) }, c => c with { LongestBeforeKill = Ms(200) }],
+        ["FenceLadder.BetweenKills"] =
+        [
+            c => c with { BetweenKills = Ms(400) },
+            c => c with { LongestBeforeKill = Ms(200) },
+        ],
         ["AlarmThread.Latest"] = [c => c with { LatestAlarm = Ms(1100) }],
         ["LeaseGuard.SmallestMargin"] = [c => c with { GuardSmallestMargin = Ms(600) }],
         ["GuardTimes.OrderlyShare"] = [c => c with { GuardOrderlyShare = 1 }, c => c with { GuardOrderlyShare = 0 }],
-        ["NodeAuthority.Provisional.Margin"] = [c => c with { AdoptionMargin = Ms(200) }, c => c with { AdoptionMargin = Ms(1000) }],
+        ["NodeAuthority.Provisional.Margin"] =
+        [
+            c => c with { AdoptionMargin = Ms(200) },
+            c => c with { AdoptionMargin = Ms(1000) },
+        ],
         ["LeaderLoss.ExpirySlack"] = [c => c with { ExpirySlack = Ms(5000) }],
     };
 
@@ -46,7 +60,9 @@ public class The_proof_of_safety
         {
             for (var retry = 1; retry <= (ttl - 1) / 2; retry++)
             {
-                foreach (var loopWait in new[] { 1, (ttl - (2 * retry)) / 2, ttl - (2 * retry) }.Where(wait => wait >= 1))
+                foreach (
+                    var loopWait in new[] { 1, (ttl - (2 * retry)) / 2, ttl - (2 * retry) }.Where(wait => wait >= 1)
+                )
                 {
                     Assert.Null(SafetyProof.Problem(Of(ttl, loopWait, retry), Constants));
                 }
@@ -56,18 +72,25 @@ public class The_proof_of_safety
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Fails_by_the_name_of_a_constant_that_was_edited(string name) => Assert.All(Edits[name], edit =>
-        Assert.StartsWith(
-            $"With ttl=5, loop_wait=1, retry_timeout=1 the lease arithmetic of this program does not hold ({name}: ",
-            SafetyProof.Problem(Shortest, edit(Constants)),
-            StringComparison.Ordinal));
+    public void Fails_by_the_name_of_a_constant_that_was_edited(string name) =>
+        Assert.All(Edits[name], edit =>
+            Assert.StartsWith(
+                $"With ttl=5, loop_wait=1, retry_timeout=1 the lease arithmetic of this program does not hold ({name}: ",
+                SafetyProof.Problem(Shortest, edit(Constants)),
+                StringComparison.Ordinal
+            )
+        );
 
     [Theory]
     [InlineData(20, 1, 10)]
     [InlineData(20, 0, 3)]
     [InlineData(20, 1, 0)]
     public void Fails_for_times_that_break_the_rule_between_them(int ttl, int loopWait, int retry) =>
-        Assert.Contains("(TimingRule: ", SafetyProof.Problem(Of(ttl, loopWait, retry), Constants), StringComparison.Ordinal);
+        Assert.Contains(
+            "(TimingRule: ",
+            SafetyProof.Problem(Of(ttl, loopWait, retry), Constants),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Fails_for_a_lease_that_is_too_short_for_any_margin() =>

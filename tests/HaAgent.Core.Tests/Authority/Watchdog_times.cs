@@ -8,14 +8,25 @@ public class Watchdog_times
     private static readonly TimeSpan HalfASecond = TimeSpan.FromSeconds(0.5);
 
     [Theory]
-    [InlineData(30, 5), InlineData(20, 5), InlineData(20, 0), InlineData(30, 1), InlineData(30, -1), InlineData(5, 5), InlineData(60, 90)]
+    [
+        InlineData(30, 5),
+        InlineData(20, 5),
+        InlineData(20, 0),
+        InlineData(30, 1),
+        InlineData(30, -1),
+        InlineData(5, 5),
+        InlineData(60, 90)
+    ]
     public void End_before_the_lease_whenever_the_agent_is_frozen_or_killed(int ttl, int margin) // S1
     {
         var reset = TimeSpan.Zero;
         var leaseEnd = TimeSpan.FromSeconds(ttl) * (1 - LeaseTimes.ClockRateError);
         for (var at = TimeSpan.FromMilliseconds(3); at < leaseEnd; at += HalfASecond)
         {
-            var seconds = WatchdogTimes.Seconds(leaseEnd - at, margin < 0 ? TimeSpan.FromSeconds(ttl) / 2 : TimeSpan.FromSeconds(margin));
+            var seconds = WatchdogTimes.Seconds(
+                leaseEnd - at,
+                margin < 0 ? TimeSpan.FromSeconds(ttl) / 2 : TimeSpan.FromSeconds(margin)
+            );
             if (seconds < 1)
             {
                 continue;
@@ -36,7 +47,10 @@ public class Watchdog_times
         var leaseEnd = Ttl * (1 - LeaseTimes.ClockRateError);
         for (var at = TimeSpan.Zero; at < (Ttl / 2) - TimeSpan.FromSeconds(2.5); at += HalfASecond)
         {
-            Assert.True(at + (2 * TimeSpan.FromSeconds(WatchdogTimes.Seconds(leaseEnd - at, Ttl / 2))) <= leaseEnd, $"frozen at {at}");
+            Assert.True(
+                at + (2 * TimeSpan.FromSeconds(WatchdogTimes.Seconds(leaseEnd - at, Ttl / 2))) <= leaseEnd,
+                $"frozen at {at}"
+            );
         }
     }
 
@@ -45,7 +59,11 @@ public class Watchdog_times
     {
         for (var left = Ttl; left > TimeSpan.FromSeconds(7); left -= HalfASecond)
         {
-            Assert.InRange(WatchdogTimes.Seconds(left, TimeSpan.FromSeconds(5)), 2, (left - TimeSpan.FromSeconds(5)).TotalSeconds);
+            Assert.InRange(
+                WatchdogTimes.Seconds(left, TimeSpan.FromSeconds(5)),
+                2,
+                (left - TimeSpan.FromSeconds(5)).TotalSeconds
+            );
         }
     }
 }

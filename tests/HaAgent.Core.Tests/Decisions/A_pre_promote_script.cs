@@ -11,7 +11,9 @@ namespace HaAgent.Core.Tests.Decisions;
 public class A_pre_promote_script
 {
     private const int Many = 20_000;
-    private static readonly Lazy<NodeView[]> AnyWinners = new(() => [.. Enumerable.Range(0, Many).Select(seed => AnyWinner(new Random(seed)))]);
+    private static readonly Lazy<NodeView[]> AnyWinners = new(() =>
+        [.. Enumerable.Range(0, Many).Select(seed => AnyWinner(new Random(seed)))]
+    );
     private static readonly JobSpec.PrePromote Asked = new(["ask"], TimeSpan.FromMinutes(5), new(98));
 
     private static Given Winner() => Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero).AskingBeforeAPromotion();
@@ -19,12 +21,30 @@ public class A_pre_promote_script
     /// <summary>A node on its way to lead, with some facts that may be in its way.</summary>
     private static NodeView AnyWinner(Random random)
     {
-        var given = Winner().WithLease(TimeSpan.FromSeconds(random.Next(31)))
-            .State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(random.Next(4) - 1), Promotion = (PromotionStep)random.Next(5) }));
+        var given = Winner()
+            .WithLease(TimeSpan.FromSeconds(random.Next(31)))
+            .State(s =>
+                s.With(
+                    new()
+                    {
+                        RenewAt = Given.Now + TimeSpan.FromSeconds(random.Next(4) - 1),
+                        Promotion = (PromotionStep)random.Next(5),
+                    }
+                )
+            );
         Action[] facts =
         [
             () => given.Paused(),
-            () => given.Requested(random.Next(2) == 0 ? "" : "b", random.Next(3) switch { 0 => "", 1 => "b", _ => "c" }),
+            () =>
+                given.Requested(
+                    random.Next(2) == 0 ? "" : "b",
+                    random.Next(3) switch
+                    {
+                        0 => "",
+                        1 => "b",
+                        _ => "c",
+                    }
+                ),
             () => given.Requested("", "b"),
             () => given.Tags(t => t with { NoFailover = true }),
             () => given.Guard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(random.Next(40)) }),
@@ -57,7 +77,11 @@ public class A_pre_promote_script
             var view = AnyWinners.Value[seed];
             var promotes = Decider.Decide(view).Decision is Decision.StartJob { Job: JobSpec.Promote };
             Assert.False(
-                promotes && !view.Settings.Commands.PrePromote.IsEmpty && view.State.Promotion.Step != PromotionStep.Agreed, $"seed {seed}");
+                promotes
+                    && !view.Settings.Commands.PrePromote.IsEmpty
+                    && view.State.Promotion.Step != PromotionStep.Agreed,
+                $"seed {seed}"
+            );
         }
     }
 
@@ -74,7 +98,10 @@ public class A_pre_promote_script
                 begun++;
                 var next = Decider.Decide(view with { Job = new(1, script, view.At, "", null, false) });
                 Assert.False(next.Decision is Decision.CancelJob, $"seed {seed}: {next}");
-                Assert.True(view.At < view.State.Leadership.Authority.FenceAt, $"seed {seed}: no time is left for what it is asked about");
+                Assert.True(
+                    view.At < view.State.Leadership.Authority.FenceAt,
+                    $"seed {seed}: no time is left for what it is asked about"
+                );
             }
         }
 
@@ -102,7 +129,11 @@ public class A_pre_promote_script
         GoesOn(Asking());
         GoesOn(Asking().NotAnswering()); // S6
         GoesOn(Asking().StoreSilent());
-        GoesOn(Asking().WithLease(TimeSpan.FromSeconds(25)).State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) })));
+        GoesOn(
+            Asking()
+                .WithLease(TimeSpan.FromSeconds(25))
+                .State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) }))
+        );
         GoesOn(Asking().Requested("", "b"));
         GoesOn(Asking().Requested("a", "c")); // of the leader before
         GoesOn(Asking().OldPrimaryGone().Paused());
@@ -115,16 +146,26 @@ public class A_pre_promote_script
     [Fact]
     public void Is_followed_by_the_promotion_though_a_pause_has_begun()
     {
-        var agreed = Winner().WithReservedTimeline().OldPrimaryGone().Paused().State(s => s.With(new() { Promotion = PromotionStep.Agreed }));
+        var agreed = Winner()
+            .WithReservedTimeline()
+            .OldPrimaryGone()
+            .Paused()
+            .State(s => s.With(new() { Promotion = PromotionStep.Agreed }));
         Assert.IsType<JobSpec.Promote>(agreed.MustDecide<Decision.StartJob>(ReasonId.PromoteWonTheLease).Job);
 
-        Winner().Paused().OldPrimaryRuns() // S1: "a" was started by hand meanwhile
+        Winner()
+            .Paused()
+            .OldPrimaryRuns() // S1: "a" was started by hand meanwhile
             .State(s => s.With(new() { Promotion = PromotionStep.Agreed }))
             .MustDecide<Decision.ReleaseLease>(ReasonId.PauseReleaseNotPrimary);
 
         // Once it was primary that is over: a standby that an operator makes of it is not promoted against his will.
         var leads = After.Readings(Given.Primary("b").State(s => s.With(new() { Promotion = PromotionStep.Agreed })));
-        Winner().OldPrimaryGone().Paused().State(s => s.With(new() { Promotion = leads.Promotion.Step })).MustDecide<Decision.ReleaseLease>(ReasonId.PauseReleaseNotPrimary);
+        Winner()
+            .OldPrimaryGone()
+            .Paused()
+            .State(s => s.With(new() { Promotion = leads.Promotion.Step }))
+            .MustDecide<Decision.ReleaseLease>(ReasonId.PauseReleaseNotPrimary);
     }
 
     [Fact]
@@ -136,8 +177,14 @@ public class A_pre_promote_script
         Assert.Equal(PromotionStep.CalledOff, Said(new JobResult.Cancelled()).Promotion.Step);
 
         var held = new LeaseAnswer(LeaseOutcome.Held, Given.Now, TimeSpan.FromSeconds(30), "");
-        Assert.Equal(PromotionStep.Agreed, After.Lease(agreed, HaSettings.Default, StoreRequest.Renewing, held, Given.Now).Promotion.Step);
-        Assert.Equal(PromotionStep.Untried, After.Lease(agreed, HaSettings.Default, StoreRequest.Acquiring, held, Given.Now).Promotion.Step);
+        Assert.Equal(
+            PromotionStep.Agreed,
+            After.Lease(agreed, HaSettings.Default, StoreRequest.Renewing, held, Given.Now).Promotion.Step
+        );
+        Assert.Equal(
+            PromotionStep.Untried,
+            After.Lease(agreed, HaSettings.Default, StoreRequest.Acquiring, held, Given.Now).Promotion.Step
+        );
         Assert.Equal(PromotionStep.Untried, After.Readings(Winner().LeadBy("c").State(_ => agreed)).Promotion.Step);
 
         static NodeState Said(JobResult result) =>

@@ -21,12 +21,24 @@ public class A_replica
     }
 
     [Fact]
-    public void Asks_everybody_where_they_stand_before_it_races() => Assert.Equal(
-        ["a", "c"], Given.Replica().Loss().MustDecide<Decision.AskPeers>(ReasonId.RaceAskPeers).Peers.Select(peer => peer.Name.Value));
+    public void Asks_everybody_where_they_stand_before_it_races() =>
+        Assert.Equal(
+            ["a", "c"],
+            Given
+                .Replica()
+                .Loss()
+                .MustDecide<Decision.AskPeers>(ReasonId.RaceAskPeers)
+                .Peers.Select(peer => peer.Name.Value)
+        );
 
     [Fact]
     public void Asks_only_the_old_leader_when_its_lease_expired_too_early() =>
-        Assert.Equal("a", Assert.Single(Given.Replica().Loss(early: true).MustDecide<Decision.AskPeers>(ReasonId.EarlyExpiryAsk).Peers).Name.Value);
+        Assert.Equal(
+            "a",
+            Assert
+                .Single(Given.Replica().Loss(early: true).MustDecide<Decision.AskPeers>(ReasonId.EarlyExpiryAsk).Peers)
+                .Name.Value
+        );
 
     [Fact]
     public void Waits_a_second_for_the_old_leader_and_longer_for_a_replica_that_may_be_ahead()
@@ -41,7 +53,12 @@ public class A_replica
 
     [Fact]
     public void Uses_answers_as_old_as_a_round_with_a_silent_peer_takes() => // or no round would ever be complete
-        Given.Replica().Loss().SaysNothing("a").Says("c", Here).With(v => v with { At = Given.Now + TimeSpan.FromSeconds(2) })
+        Given
+            .Replica()
+            .Loss()
+            .SaysNothing("a")
+            .Says("c", Here)
+            .With(v => v with { At = Given.Now + TimeSpan.FromSeconds(2) })
             .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
 
     /// <summary>To another one that is as far and replays, but for no longer than a lease (L1).</summary>
@@ -52,13 +69,20 @@ public class A_replica
         paused.Copy().Says("c", Here).MustDecide<Decision.Wait>(ReasonId.AnotherReplays);
         paused.Copy().Says("c", Here, paused: true).MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
         paused.Copy().Says("c", Here - 1).MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
-        paused.Copy().Says("c", Here).State(s => s.With(new() { Loss = s.Store.Loss! with { At = Given.Now - TimeSpan.FromSeconds(30) } }))
+        paused
+            .Copy()
+            .Says("c", Here)
+            .State(s => s.With(new() { Loss = s.Store.Loss! with { At = Given.Now - TimeSpan.FromSeconds(30) } }))
             .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
     }
 
     [Fact]
     public void Yields_to_no_priority_of_one_whose_replay_is_paused() =>
-        Given.Replica().Loss().SaysNothing("a").Says("c", Here, tags: t => t with { FailoverPriority = 2 }, paused: true)
+        Given
+            .Replica()
+            .Loss()
+            .SaysNothing("a")
+            .Says("c", Here, tags: t => t with { FailoverPriority = 2 }, paused: true)
             .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
 
     [Fact]
@@ -69,7 +93,9 @@ public class A_replica
         behind.SaysNothing("a", PeerSilence.NoPosition).MustDecide<Decision.Wait>(ReasonId.GivenAwayAhead);
         behind.Copy().Says("a", Here - 1).MustDecide<Decision.RaceForLease>(ReasonId.Healthiest); // now all have told that they have no more
         var ttl = behind.Build().Settings.Ttl;
-        behind.State(s => s.With(new() { Loss = s.Store.Loss! with { At = Given.Now - ttl } })).MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
+        behind
+            .State(s => s.With(new() { Loss = s.Store.Loss! with { At = Given.Now - ttl } }))
+            .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
     }
 
     /// <summary>All certificates may have run out together: the replica that is behind hears nobody who is ahead.</summary>
@@ -78,11 +104,16 @@ public class A_replica
     {
         var given = Given.Replica().Loss().SaysNothing("a").SaysNothing("c", PeerSilence.TlsFailed);
         var wait = given.MustDecide<Decision.Wait>(ReasonId.AnotherIsUnheard);
-        Assert.Equal(("c", Given.Now + given.Build().Settings.Ttl), (wait.Reason.Facts.Node.Value, wait.Reason.Facts.At));
+        Assert.Equal(
+            ("c", Given.Now + given.Build().Settings.Ttl),
+            (wait.Reason.Facts.Node.Value, wait.Reason.Facts.At)
+        );
 
         // It is asked again and again, and that does not prolong the wait.
         var ttl = given.Build().Settings.Ttl;
-        given.State(s => s.With(new() { UnheardSince = Given.Now - ttl })).SaysNothing("c", PeerSilence.TlsFailed)
+        given
+            .State(s => s.With(new() { UnheardSince = Given.Now - ttl }))
+            .SaysNothing("c", PeerSilence.TlsFailed)
             .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
     }
 
@@ -90,7 +121,12 @@ public class A_replica
     [Fact]
     public void That_was_to_hand_over_leaves_the_key_only_to_who_has_as_much()
     {
-        var given = Given.Replica("a").Requested("a", "").Loss(byExpiry: true).SaysNothing("c").State(s => s.With(new() { RenewAt = default }));
+        var given = Given
+            .Replica("a")
+            .Requested("a", "")
+            .Loss(byExpiry: true)
+            .SaysNothing("c")
+            .State(s => s.With(new() { RenewAt = default }));
         given.Says("b", Here).MustDecide<Decision.Wait>(ReasonId.CandidateShouldLead);
         given.Says("b", Here - 1).MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
     }
@@ -98,7 +134,12 @@ public class A_replica
     [Fact]
     public void Compares_timelines_only_when_asked_to()
     {
-        var behind = Given.Replica().Loss().SaysNothing("a").SaysNothing("c").Store(c => c with { History = [new(new(4), new(1), "", null, null)] });
+        var behind = Given
+            .Replica()
+            .Loss()
+            .SaysNothing("a")
+            .SaysNothing("c")
+            .Store(c => c with { History = [new(new(4), new(1), "", null, null)] });
         behind.MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
         behind.Settings(s => s with { CheckTimeline = true }).MustDecide<Decision.Wait>(ReasonId.TimelineBehind);
     }
@@ -107,6 +148,9 @@ public class A_replica
     public void Is_promoted_before_its_fence_or_not_at_all() // S3
     {
         var given = Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero).WithReservedTimeline();
-        Assert.Equal(given.Build().Authority.FenceAt, given.MustStart<JobSpec.Promote>(ReasonId.PromoteWonTheLease).NotAfter);
+        Assert.Equal(
+            given.Build().Authority.FenceAt,
+            given.MustStart<JobSpec.Promote>(ReasonId.PromoteWonTheLease).NotAfter
+        );
     }
 }

@@ -19,22 +19,24 @@ public class A_replica_that_is_fed_in_vain
         for (var second = 0; second < 30; second += 3)
         {
             var replayed = new Lsn(Here + (replaysEachTime * (ulong)second));
-            state = After.Readings(view with
-            {
-                At = view.At + TimeSpan.FromSeconds(second),
-                State = state,
-                Postgres = view.Postgres with
+            state = After.Readings(
+                view with
                 {
-                    Sql = (SqlReading.Answered)view.Postgres.Sql with
+                    At = view.At + TimeSpan.FromSeconds(second),
+                    State = state,
+                    Postgres = view.Postgres with
                     {
-                        AskedAt = view.At + TimeSpan.FromSeconds(second),
-                        Replayed = replayed,
-                        Received = new(Here + 0x1000),
-                        LatestEnd = new(Here + 0x1000),
-                        ReplicationState = second % 2 == 0 ? null : "streaming",
+                        Sql = (SqlReading.Answered)view.Postgres.Sql with
+                        {
+                            AskedAt = view.At + TimeSpan.FromSeconds(second),
+                            Replayed = replayed,
+                            Received = new(Here + 0x1000),
+                            LatestEnd = new(Here + 0x1000),
+                            ReplicationState = second % 2 == 0 ? null : "streaming",
+                        },
                     },
-                },
-            });
+                }
+            );
         }
 
         Assert.Equal(expected, state.Lineage.State);

@@ -15,217 +15,326 @@ public class Laws
     /// <summary>Whoever compares objects, or asks anything but the view, decides in another way the second time.</summary>
     [Fact]
     public void Every_view_has_a_decision_and_an_equal_one_has_the_same() =>
-        ForMany((seed, view) =>
-        {
-            var (first, second) = (Decider.Decide(view), Decider.Decide(Equal(view)));
-            if (first != second && first.ToString() != second.ToString()) // lists are equal only to themselves
+        ForMany(
+            (seed, view) =>
             {
-                Assert.Fail($"seed {seed}: {first}, then {second}");
+                var (first, second) = (Decider.Decide(view), Decider.Decide(Equal(view)));
+                if (first != second && first.ToString() != second.ToString()) // lists are equal only to themselves
+                {
+                    Assert.Fail($"seed {seed}: {first}, then {second}");
+                }
             }
-        });
+        );
 
     [Fact]
     public void A_silent_store_never_makes_anyone_promote_or_race() => // S3, S6
-        ForMany((seed, view) =>
-        {
-            var decision = Decider.Decide(view with { Dcs = new DcsReading.Silent(DcsFailure.TimedOut) }).Decision;
-            Assert.False(
-                decision is Decision.RaceForLease or Decision.TakeLease or Decision.CreateInitialize
-                    || (decision is Decision.StartJob { Job: JobSpec.Promote } && !Holds(view)), $"seed {seed}: {decision}");
-        });
+        ForMany(
+            (seed, view) =>
+            {
+                var decision = Decider.Decide(view with { Dcs = new DcsReading.Silent(DcsFailure.TimedOut) }).Decision;
+                Assert.False(
+                    decision is Decision.RaceForLease or Decision.TakeLease or Decision.CreateInitialize
+                        || (decision is Decision.StartJob { Job: JobSpec.Promote } && !Holds(view)),
+                    $"seed {seed}: {decision}"
+                );
+            }
+        );
 
     [Fact]
     public void Nobody_promotes_or_starts_writable_without_holding_the_lease() // S3
     {
         var (promotions, starts) = (0, 0);
-        ForMany((seed, view) =>
-        {
-            if (Decider.Decide(view).Decision is Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary } start)
+        ForMany(
+            (seed, view) =>
             {
-                Assert.True(Holds(view), $"seed {seed}: {start}");
-                var notAfter = start.Job is JobSpec.Promote promote ? promote.NotAfter : ((JobSpec.StartPrimary)start.Job).NotAfter;
-                Assert.True(notAfter <= view.State.Leadership.Authority.GuardAt, $"seed {seed}: {start}");
-                (promotions, starts) = start.Job is JobSpec.Promote ? (promotions + 1, starts) : (promotions, starts + 1);
+                if (
+                    Decider.Decide(view).Decision is Decision.StartJob
+                    {
+                        Job: JobSpec.Promote or JobSpec.StartPrimary
+                    } start
+                )
+                {
+                    Assert.True(Holds(view), $"seed {seed}: {start}");
+                    var notAfter = start.Job is JobSpec.Promote promote
+                        ? promote.NotAfter
+                        : ((JobSpec.StartPrimary)start.Job).NotAfter;
+                    Assert.True(notAfter <= view.State.Leadership.Authority.GuardAt, $"seed {seed}: {start}");
+                    (promotions, starts) =
+                        start.Job is JobSpec.Promote ? (promotions + 1, starts) : (promotions, starts + 1);
+                }
             }
-        });
+        );
         Assert.True(promotions > 30 && starts > 30, $"{promotions} promotions and {starts} starts prove little");
     }
 
     [Fact]
     public void Only_a_manual_failover_makes_data_writable_that_went_back() =>
-        ForMany((seed, view) =>
-        {
-            var behind = view with { State = view.State.With(new() { BehindAt = new(new(1), Given.Here) }) };
-            if (Decider.Decide(behind).Decision
-                is Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary } start)
+        ForMany(
+            (seed, view) =>
             {
-                var isForced = Eligibility.IsForced(view) || view.State.Leadership.Origin == LockOrigin.ManualFailover;
-                Assert.True(isForced && start.Job is JobSpec.Promote, $"seed {seed}: {start}");
+                var behind = view with { State = view.State.With(new() { BehindAt = new(new(1), Given.Here) }) };
+                if (
+                    Decider.Decide(behind).Decision is Decision.StartJob
+                    {
+                        Job: JobSpec.Promote or JobSpec.StartPrimary
+                    } start
+                )
+                {
+                    var isForced =
+                        Eligibility.IsForced(view) || view.State.Leadership.Origin == LockOrigin.ManualFailover;
+                    Assert.True(isForced && start.Job is JobSpec.Promote, $"seed {seed}: {start}");
+                }
             }
-        });
+        );
 
     [Fact]
     public void Newer_history_is_rewound_or_removed_only_on_request() =>
-        ForMany((seed, view) =>
-        {
-            var newer = view with { State = view.State.With(new() { Record = new() { HasNewerHistory = true } }) };
-            var job = (Decider.Decide(newer).Decision as Decision.StartJob)?.Job;
-            Assert.False(
-                job is JobSpec.Rewind
-                    or JobSpec.Discard { Reason: DiscardReason.DivergedTimelines or DiscardReason.RewindFailed },
-                $"seed {seed}: {job}");
-        });
+        ForMany(
+            (seed, view) =>
+            {
+                var newer = view with { State = view.State.With(new() { Record = new() { HasNewerHistory = true } }) };
+                var job = (Decider.Decide(newer).Decision as Decision.StartJob)?.Job;
+                Assert.False(
+                    job
+                        is JobSpec.Rewind
+                            or JobSpec.Discard
+                            {
+                                Reason: DiscardReason.DivergedTimelines or DiscardReason.RewindFailed
+                            },
+                    $"seed {seed}: {job}"
+                );
+            }
+        );
 
     [Fact]
     public void Outside_pause_a_writable_server_whose_authority_has_run_out_is_always_fenced() => // S2
-        ForMany((seed, view) =>
-        {
-            var bare = view with { Settings = view.Settings with { Pause = false }, State = view.State.With(new() { Fencing = false, Operation = null }) };
-            if (bare.Postgres is { IsRunning: true, InRecovery: false }
-                && bare.State.Leadership.Authority is not NodeAuthority.Bootstrap && bare.State.Leadership.Authority.HasRunOut(bare.At))
+        ForMany(
+            (seed, view) =>
             {
-                var ruled = Decider.Decide(bare);
-                Assert.True(ruled.Decision is Decision.Fence, $"seed {seed}: {ruled}");
+                var bare = view with
+                {
+                    Settings = view.Settings with { Pause = false },
+                    State = view.State.With(new() { Fencing = false, Operation = null }),
+                };
+                if (
+                    bare.Postgres is { IsRunning: true, InRecovery: false }
+                    && bare.State.Leadership.Authority is not NodeAuthority.Bootstrap
+                    && bare.State.Leadership.Authority.HasRunOut(bare.At)
+                )
+                {
+                    var ruled = Decider.Decide(bare);
+                    Assert.True(ruled.Decision is Decision.Fence, $"seed {seed}: {ruled}");
+                }
             }
-        });
+        );
 
     [Fact]
     public void After_the_guard_has_fired_nothing_is_renewed_acquired_or_made_writable() => // S1
-        ForMany((seed, view) =>
-        {
-            var decision = Decider.Decide(view with { Guard = view.Guard with { Fired = true } }).Decision;
-            Assert.False(
-                decision is Decision.RenewLease or Decision.RaceForLease
-                    or Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary },
-                $"seed {seed}: {decision}");
-        });
+        ForMany(
+            (seed, view) =>
+            {
+                var decision = Decider.Decide(view with { Guard = view.Guard with { Fired = true } }).Decision;
+                Assert.False(
+                    decision
+                        is Decision.RenewLease
+                            or Decision.RaceForLease
+                            or Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary },
+                    $"seed {seed}: {decision}"
+                );
+            }
+        );
 
     [Fact]
     public void Without_a_guard_nothing_becomes_writable_outside_pause() => // S1
-        ForMany((seed, view) =>
-        {
-            var bare = view with
+        ForMany(
+            (seed, view) =>
             {
-                Settings = view.Settings with { Pause = false },
-                State = view.State.With(new() { Operation = null }), // there the runner of jobs refuses
-                Guard = GuardReading.Watching with { MissingSince = view.At },
-            };
-            var decision = Decider.Decide(bare).Decision;
-            Assert.False(decision is Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary }, $"seed {seed}: {decision}");
-        });
+                var bare = view with
+                {
+                    Settings = view.Settings with { Pause = false },
+                    State = view.State.With(new() { Operation = null }), // there the runner of jobs refuses
+                    Guard = GuardReading.Watching with { MissingSince = view.At },
+                };
+                var decision = Decider.Decide(bare).Decision;
+                Assert.False(
+                    decision is Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary },
+                    $"seed {seed}: {decision}"
+                );
+            }
+        );
 
     [Fact]
     public void Who_has_promised_to_lead_nowhere_takes_no_key_and_makes_nothing_writable() => // S1
-        ForMany((seed, view) =>
-        {
-            var bound = view with
+        ForMany(
+            (seed, view) =>
             {
-                Settings = view.Settings with { Pause = false },
-                State = view.State.With(new()
+                var bound = view with
                 {
-                    Authority = new NodeAuthority.None(), // as it was when the promise was given
-                    Operation = null,
-                    Promise = new(new("a"), view.At, view.At + TimeSpan.FromSeconds(10)),
-                }),
-            };
-            var decision = Decider.Decide(bound).Decision;
-            Assert.False(
-                decision is Decision.RenewLease or Decision.RaceForLease or Decision.TakeLease or Decision.CreateInitialize
-                    or Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary },
-                $"seed {seed}: {decision}");
-        });
+                    Settings = view.Settings with { Pause = false },
+                    State = view.State.With(
+                        new()
+                        {
+                            Authority = new NodeAuthority.None(), // as it was when the promise was given
+                            Operation = null,
+                            Promise = new(new("a"), view.At, view.At + TimeSpan.FromSeconds(10)),
+                        }
+                    ),
+                };
+                var decision = Decider.Decide(bound).Decision;
+                Assert.False(
+                    decision
+                        is Decision.RenewLease
+                            or Decision.RaceForLease
+                            or Decision.TakeLease
+                            or Decision.CreateInitialize
+                            or Decision.StartJob { Job: JobSpec.Promote or JobSpec.StartPrimary },
+                    $"seed {seed}: {decision}"
+                );
+            }
+        );
 
     /// <summary>Were one promoted, it would be a second writer beside the remote primary.</summary>
     [Fact]
     public void No_server_of_a_standby_cluster_is_made_writable() => // S1
-        ForMany((seed, view) =>
-        {
-            var following = view with { Settings = view.Settings with { Standby = new("10.9.9.9:5432", null) } };
-            var decision = Decider.Decide(following).Decision;
-            Assert.False(decision is Decision.StartJob { Job.MakesWritable: true }, $"seed {seed}: {decision}");
-        });
+        ForMany(
+            (seed, view) =>
+            {
+                var following = view with { Settings = view.Settings with { Standby = new("10.9.9.9:5432", null) } };
+                var decision = Decider.Decide(following).Decision;
+                Assert.False(decision is Decision.StartJob { Job.MakesWritable: true }, $"seed {seed}: {decision}");
+            }
+        );
 
     [Fact]
     public void Another_leader_always_fences_a_writable_server() => // S1
-        ForMany((seed, view) =>
-        {
-            var bare = view with { Settings = view.Settings with { Pause = false }, State = view.State.With(new() { Fencing = false, Operation = null }) };
-            if (bare.Postgres is { IsRunning: true, InRecovery: false } && bare.State.Leadership.Authority is not NodeAuthority.Bootstrap
-                && bare.State.Leadership.ReclaimUntil is null // a rollback of the DCS brings back old leader keys
-                && bare.Cluster is { Leader: { } leader } && leader.Name != bare.Self)
+        ForMany(
+            (seed, view) =>
             {
-                Assert.True(Decider.Decide(bare).Decision is Decision.Fence, $"seed {seed}");
+                var bare = view with
+                {
+                    Settings = view.Settings with { Pause = false },
+                    State = view.State.With(new() { Fencing = false, Operation = null }),
+                };
+                if (
+                    bare.Postgres is { IsRunning: true, InRecovery: false }
+                    && bare.State.Leadership.Authority is not NodeAuthority.Bootstrap
+                    && bare.State.Leadership.ReclaimUntil is null // a rollback of the DCS brings back old leader keys
+                    && bare.Cluster is { Leader: { } leader }
+                    && leader.Name != bare.Self
+                )
+                {
+                    Assert.True(Decider.Decide(bare).Decision is Decision.Fence, $"seed {seed}");
+                }
             }
-        });
+        );
 
     [Fact]
     public void Nothing_is_started_from_a_data_directory_that_is_not_whole() => // S4
-        ForMany((seed, view) =>
-        {
-            var isEndingInSwitchover = view.State is { ShutdownRequested: true, Operation: Switchover }; // there the start itself refuses
-            if (view.Postgres.Directory is DataDirectory.Initialized { Damaged: true } && !view.Postgres.IsRunning && !isEndingInSwitchover)
+        ForMany(
+            (seed, view) =>
             {
-                var decision = Decider.Decide(view).Decision;
-                Assert.False(decision is Decision.StartJob { Job: JobSpec.StartPrimary or JobSpec.StartReplica }, $"seed {seed}: {decision}");
+                var isEndingInSwitchover = view.State is { ShutdownRequested: true, Operation: Switchover }; // there the start itself refuses
+                if (
+                    view.Postgres.Directory is DataDirectory.Initialized { Damaged: true }
+                    && !view.Postgres.IsRunning
+                    && !isEndingInSwitchover
+                )
+                {
+                    var decision = Decider.Decide(view).Decision;
+                    Assert.False(
+                        decision is Decision.StartJob { Job: JobSpec.StartPrimary or JobSpec.StartReplica },
+                        $"seed {seed}: {decision}"
+                    );
+                }
             }
-        });
+        );
 
     [Fact]
     public void No_data_directory_is_touched_unless_another_node_is_the_known_running_primary() => // S5
-        ForMany((seed, view) =>
-        {
-            if (Decider.Decide(view).Decision is Decision.StartJob { Job: JobSpec.Rewind or JobSpec.Discard { Reason: not DiscardReason.CreationFailed } })
+        ForMany(
+            (seed, view) =>
             {
-                var leader = view.Cluster?.LeaderMember;
-                Assert.True(
-                    view.Settings.Standby is not null // then the step itself asks the remote primary
-                    || (leader is { IsPrimaryByRole: true, IsRunning: true } && leader.Name != view.Self), $"seed {seed}");
+                if (
+                    Decider.Decide(view).Decision is Decision.StartJob
+                    {
+                        Job: JobSpec.Rewind or JobSpec.Discard { Reason: not DiscardReason.CreationFailed }
+                    }
+                )
+                {
+                    var leader = view.Cluster?.LeaderMember;
+                    Assert.True(
+                        view.Settings.Standby is not null // then the step itself asks the remote primary
+                            || (leader is { IsPrimaryByRole: true, IsRunning: true } && leader.Name != view.Self),
+                        $"seed {seed}"
+                    );
+                }
             }
-        });
+        );
 
     [Fact]
     public void A_data_directory_may_be_touched_only_under_a_known_running_primary_of_this_cluster() => // S5
-        ForMany((seed, view) =>
-        {
-            if (Decider.Decide(view).Decision is Decision.AnswerPermit { Granted: true })
+        ForMany(
+            (seed, view) =>
             {
-                Assert.True(
-                    view.Cluster is { } cluster
-                    && (view.Settings.Standby is not null || (cluster.LeaderMember is { IsPrimaryByRole: true, IsRunning: true } leader && leader.Name != view.Self))
-                    && view.Postgres.Directory is DataDirectory.Initialized own
-                    && own.SystemIdentifier == cluster.Initialize,
-                    $"seed {seed}");
+                if (Decider.Decide(view).Decision is Decision.AnswerPermit { Granted: true })
+                {
+                    Assert.True(
+                        view.Cluster is { } cluster
+                            && (
+                                view.Settings.Standby is not null
+                                || (
+                                    cluster.LeaderMember is { IsPrimaryByRole: true, IsRunning: true } leader
+                                    && leader.Name != view.Self
+                                )
+                            )
+                            && view.Postgres.Directory is DataDirectory.Initialized own
+                            && own.SystemIdentifier == cluster.Initialize,
+                        $"seed {seed}"
+                    );
+                }
             }
-        });
+        );
 
     [Fact]
     public void A_running_server_s_data_directory_is_never_rewound_or_removed_whether_it_answers_or_not() => // S5, S6
-        ForMany((seed, view) =>
-        {
-            if (view.Postgres.IsRunning)
+        ForMany(
+            (seed, view) =>
             {
-                Assert.False(
-                    Decider.Decide(view).Decision is Decision.StartJob { Job: JobSpec.Rewind or JobSpec.Discard },
-                    $"seed {seed}");
+                if (view.Postgres.IsRunning)
+                {
+                    Assert.False(
+                        Decider.Decide(view).Decision is Decision.StartJob { Job: JobSpec.Rewind or JobSpec.Discard },
+                        $"seed {seed}"
+                    );
+                }
             }
-        });
+        );
 
     [Fact]
     public void Who_is_no_synchronous_standby_takes_the_key_only_when_an_operator_insists() => // S4
-        ForMany((seed, view) =>
-        {
-            if (view.Cluster is { } cluster && view.Postgres.InRecovery == true && !(view.RequestNamesMe() && cluster.Failover.Leader.IsNobody))
+        ForMany(
+            (seed, view) =>
             {
-                var others = new SyncState(new("x"), Quorum: 0, ["y"], new(7));
-                var asking = view with
+                if (
+                    view.Cluster is { } cluster
+                    && view.Postgres.InRecovery == true
+                    && !(view.RequestNamesMe() && cluster.Failover.Leader.IsNobody)
+                )
                 {
-                    Settings = view.Settings with { Sync = new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null) },
-                    Dcs = new DcsReading.Answered(cluster with { Sync = others }, view.At),
-                };
-                var decision = Decider.Decide(asking).Decision;
-                Assert.False(decision is Decision.RaceForLease, $"seed {seed}: {decision}");
+                    var others = new SyncState(new("x"), Quorum: 0, ["y"], new(7));
+                    var asking = view with
+                    {
+                        Settings = view.Settings with
+                        {
+                            Sync = new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null),
+                        },
+                        Dcs = new DcsReading.Answered(cluster with { Sync = others }, view.At),
+                    };
+                    var decision = Decider.Decide(asking).Decision;
+                    Assert.False(decision is Decision.RaceForLease, $"seed {seed}: {decision}");
+                }
             }
-        });
+        );
 
     [Fact]
     public void Of_the_replicas_that_are_left_one_races_whatever_their_positions_and_priorities() // L1
@@ -241,33 +350,57 @@ public class Laws
             (Given.Here.Value - (ulong)random.Next(4), random.Next(1, 4), random.Next(3) == 0);
 
         static bool Races(
-            string self, (ulong Position, int Priority, bool Paused) own, string other, (ulong Position, int Priority, bool Paused) theirs) =>
-            Decider.Decide(Given.Replica(self).Running(inRecovery: true, own.Position).ReplayPaused(own.Paused)
-                .Tags(t => t with { FailoverPriority = own.Priority }).Loss().SaysNothing("a")
-                .Says(other, theirs.Position, tags: t => t with { FailoverPriority = theirs.Priority }, paused: theirs.Paused))
+            string self,
+            (ulong Position, int Priority, bool Paused) own,
+            string other,
+            (ulong Position, int Priority, bool Paused) theirs
+        ) =>
+            Decider
+                .Decide(
+                    Given
+                        .Replica(self)
+                        .Running(inRecovery: true, own.Position)
+                        .ReplayPaused(own.Paused)
+                        .Tags(t => t with { FailoverPriority = own.Priority })
+                        .Loss()
+                        .SaysNothing("a")
+                        .Says(
+                            other,
+                            theirs.Position,
+                            tags: t => t with { FailoverPriority = theirs.Priority },
+                            paused: theirs.Paused
+                        )
+                )
                 .Decision is Decision.RaceForLease;
     }
 
-    private static bool Holds(NodeView view) => view.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(view.At);
+    private static bool Holds(NodeView view) =>
+        view.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(view.At);
 
     /// <summary>The same facts in objects of their own: nothing in the store's picture is one with what the state has kept of it.</summary>
-    private static NodeView Equal(NodeView view) => view with
-    {
-        Dcs = view.Dcs is DcsReading.Answered { Cluster: var cluster } answered
-            ? answered with
-            {
-                Cluster = cluster with
+    private static NodeView Equal(NodeView view) =>
+        view with
+        {
+            Dcs = view.Dcs is DcsReading.Answered { Cluster: var cluster } answered
+                ? answered with
                 {
-                    Leader = cluster.Leader is { } leader ? leader with { } : null,
-                    Members = [.. cluster.Members.Select(member => member with { })],
-                    History = cluster.History?.Select(line => line with { }).ToImmutableArray(),
-                },
-            }
-            : view.Dcs,
-        Postgres = view.Postgres with { Directory = view.Postgres.Directory with { }, Process = view.Postgres.Process with { }, Sql = view.Postgres.Sql with { } },
-        State = view.State with { },
-        Requests = [.. view.Requests.Select(request => request with { })],
-    };
+                    Cluster = cluster with
+                    {
+                        Leader = cluster.Leader is { } leader ? leader with { } : null,
+                        Members = [.. cluster.Members.Select(member => member with { })],
+                        History = cluster.History?.Select(line => line with { }).ToImmutableArray(),
+                    },
+                }
+                : view.Dcs,
+            Postgres = view.Postgres with
+            {
+                Directory = view.Postgres.Directory with { },
+                Process = view.Postgres.Process with { },
+                Sql = view.Postgres.Sql with { },
+            },
+            State = view.State with { },
+            Requests = [.. view.Requests.Select(request => request with { })],
+        };
 
     private static void ForMany(Action<int, NodeView> law)
     {

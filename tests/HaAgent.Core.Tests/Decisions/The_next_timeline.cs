@@ -25,14 +25,31 @@ public class The_next_timeline
 
     [Fact]
     public void Follows_the_one_that_a_member_was_on_which_is_gone() => // a leader of another kind, that wrote nothing down
-        Reserves(8, Winner().State(s => s.With(new() { LastLed = s.Store.LastLed! with { Members = [Given.Member("c", "primary") with { Timeline = new(7) }] } })));
+        Reserves(
+            8,
+            Winner()
+                .State(s =>
+                    s.With(
+                        new()
+                        {
+                            LastLed = s.Store.LastLed! with
+                            {
+                                Members = [Given.Member("c", "primary") with { Timeline = new(7) }],
+                            },
+                        }
+                    )
+                )
+        );
 
     [Fact]
     public void Follows_the_one_that_a_peer_has_told() => Reserves(6, Winner().Says("c", 0x4000000, timeline: 5));
 
     [Fact]
     public void Is_reserved_anew_when_another_has_reserved_one_since() =>
-        Reserves(4, Winner().WithReservedTimeline(2).Store(c => c with { Timelines = c.Timelines with { Highest = new(3) } }));
+        Reserves(
+            4,
+            Winner().WithReservedTimeline(2).Store(c => c with { Timelines = c.Timelines with { Highest = new(3) } })
+        );
 
     [Fact]
     public void Is_reserved_anew_when_the_store_has_forgotten_it() =>
@@ -44,14 +61,22 @@ public class The_next_timeline
         var given = Winner().Says("c", 0x4000000, timeline: 5).State(s => Denied(Denied(s, ago: 10), ago: 0));
         Winner().State(s => Denied(s, ago: 10)).MustDecide<Decision.ReserveTimeline>(ReasonId.TimelineReserved); // once may be a moment's overload
 
-
-        var promote = Assert.IsType<JobSpec.Promote>(given.MustDecide<Decision.StartJob>(ReasonId.PromoteWonTheLease).Job);
+        var promote = Assert.IsType<JobSpec.Promote>(
+            given.MustDecide<Decision.StartJob>(ReasonId.PromoteWonTheLease).Job
+        );
 
         Assert.Equal(new Timeline(6), promote.Next);
     }
 
-    private static NodeState Denied(NodeState state, int ago) => state.After(
-        new TimelineAnswered(new(2), WriteOutcome.Denied, HaSettings.Default.LoopWait, Given.Now - TimeSpan.FromSeconds(ago)));
+    private static NodeState Denied(NodeState state, int ago) =>
+        state.After(
+            new TimelineAnswered(
+                new(2),
+                WriteOutcome.Denied,
+                HaSettings.Default.LoopWait,
+                Given.Now - TimeSpan.FromSeconds(ago)
+            )
+        );
 
     private static void Reserves(uint number, Given given) =>
         Assert.Equal(new Timeline(number), given.MustDecide<Decision.ReserveTimeline>(ReasonId.TimelineReserved).Next);

@@ -51,7 +51,20 @@ public class A_copy_of_a_logical_slot
     }
 
     private static SlotReading Copy(uint catalogXmin) =>
-        new("reports", IsPhysical: false, Active: false, new(1), new(1), HasXmin: false, "app", "pgoutput", IsLost: false) { CatalogXmin = catalogXmin };
+        new(
+            "reports",
+            IsPhysical: false,
+            Active: false,
+            new(1),
+            new(1),
+            HasXmin: false,
+            "app",
+            "pgoutput",
+            IsLost: false
+        )
+        {
+            CatalogXmin = catalogXmin,
+        };
 
     private static LeaderSlots There(uint needs, uint? promised) => new("", [new("reports", needs, "")], promised);
 }

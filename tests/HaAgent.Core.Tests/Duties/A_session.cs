@@ -11,7 +11,13 @@ namespace HaAgent.Core.Tests.Duties;
 /// <summary>What keeps a replica's member key alive, and with it its part in an election.</summary>
 public class A_session
 {
-    private static readonly NodeIdentity Identity = new(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null);
+    private static readonly NodeIdentity Identity = new(
+        new("b"),
+        "demo",
+        "postgres://b:5432/postgres",
+        "http://b:8008/patroni",
+        null
+    );
     private static readonly TimeSpan LoopWait = ((NodeView)Given.Replica()).Settings.LoopWait;
 
     [Theory]
@@ -22,8 +28,13 @@ public class A_session
     [InlineData(0.1, true, false)]
     public void Is_kept_with_each_tick(double cyclesSince, bool isTick, bool isDue)
     {
-        NodeView view = Given.Replica().State(s => s.With(new() { SessionKeptAt = Given.Now - (LoopWait * cyclesSince) }));
-        Assert.Equal(isDue, DueUpkeep.Due(view with { IsTick = isTick }, Identity).Any(duty => duty is Duty.KeepSession));
+        NodeView view = Given
+            .Replica()
+            .State(s => s.With(new() { SessionKeptAt = Given.Now - (LoopWait * cyclesSince) }));
+        Assert.Equal(
+            isDue,
+            DueUpkeep.Due(view with { IsTick = isTick }, Identity).Any(duty => duty is Duty.KeepSession)
+        );
     }
 
     /// <summary>What is written under a lease does not prolong it.</summary>
@@ -35,8 +46,15 @@ public class A_session
         var node = new LiveNode(Identity, wake);
         var announcer = new Announcer(new ScriptsThatListen(), new FixedSettings(HaSettings.Default), node);
         var runner = new UpkeepRunner(
-            new StoreThatConfirmsNothing(isSilent: false), new RunningPrimary(time), new NoPeers(), announcer, node,
-            new Background(wake, new(time, NullLogger.Instance)), time, NullLogger.Instance);
+            new StoreThatConfirmsNothing(isSilent: false),
+            new RunningPrimary(time),
+            new NoPeers(),
+            announcer,
+            node,
+            new Background(wake, new(time, NullLogger.Instance)),
+            time,
+            NullLogger.Instance
+        );
         time.Run(TimeSpan.FromSeconds(1), () => runner.Start(Given.Replica(), [new Duty.WriteMember("{}")]));
         Assert.Equal("{}", node.State.UpkeepDone.MemberWritten);
         Assert.Null(node.State.UpkeepDone.SessionKeptAt);

@@ -31,10 +31,28 @@ public class A_slot_that_fills_the_disk
     [Fact]
     public void Is_the_one_that_keeps_the_most()
     {
-        var sql = new SqlReading.Answered { AskedAt = Given.Now, InRecovery = false, Flushed = new(500) };
+        var sql = new SqlReading.Answered
+        {
+            AskedAt = Given.Now,
+            InRecovery = false,
+            Flushed = new(500),
+        };
         SlotReading Slot(string name, ulong restart) =>
-            new(name, IsPhysical: true, Active: false, new(restart), default, HasXmin: false, null, null, IsLost: false);
+            new(
+                name,
+                IsPhysical: true,
+                Active: false,
+                new(restart),
+                default,
+                HasXmin: false,
+                null,
+                null,
+                IsLost: false
+            );
         Assert.Null(SlotSpace.Worst(sql with { Slots = [Slot("lost", 0), Slot("ready", 500)] }));
-        Assert.Equal("far", SlotSpace.Worst(sql with { Slots = [Slot("near", 400), Slot("far", 100), Slot("lost", 0)] })?.Name);
+        Assert.Equal(
+            "far",
+            SlotSpace.Worst(sql with { Slots = [Slot("near", 400), Slot("far", 100), Slot("lost", 0)] })?.Name
+        );
     }
 }

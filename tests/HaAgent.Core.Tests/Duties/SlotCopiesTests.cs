@@ -86,5 +86,9 @@ public class SlotCopiesTests
     }
 
     private static SlotReading Copy(string name, uint catalogXmin) =>
-        Slot with { Name = name, CatalogXmin = catalogXmin };
+        Slot with
+        {
+            Name = name,
+            CatalogXmin = catalogXmin,
+        };
 }

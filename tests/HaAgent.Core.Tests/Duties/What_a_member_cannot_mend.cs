@@ -16,31 +16,49 @@ public class What_a_member_cannot_mend
     {
         Assert.Contains(
             "\"trouble\":\"no copy of the cluster could be made in 2 tries: the log of this member says why\"",
-            MemberRecordDuty.Json(Failing(2), new(new("b"), "demo", "postgres://b", "http://b", null)), StringComparison.Ordinal);
-        var stopped = Given.Stopped().State(s => s.With(new() { StartFailed = new(Given.Now, AsPrimary: false, "password=secret") }));
+            MemberRecordDuty.Json(Failing(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
+            StringComparison.Ordinal
+        );
+        var stopped = Given
+            .Stopped()
+            .State(s => s.With(new() { StartFailed = new(Given.Now, AsPrimary: false, "password=secret") }));
         Assert.Equal("PostgreSQL does not start: the log of this member says why", Trouble.Of(stopped));
         Assert.Null(Trouble.Of(Given.Replica()));
         Assert.Null(Trouble.Of(Given.EmptyDirectory()));
     }
 
     [Fact]
-    public void Includes_a_rewind_that_does_not_begin() => Assert.StartsWith(
-        "its data could not yet be brought back",
-        Trouble.Of(Given.Stopped().Settings(s => s with { UsePgRewind = true }).State(s => s.With(new() { Rewind = RewindState.Needed, RepairFailedAt = Given.Now }))),
-        StringComparison.Ordinal);
+    public void Includes_a_rewind_that_does_not_begin() =>
+        Assert.StartsWith(
+            "its data could not yet be brought back",
+            Trouble.Of(
+                Given
+                    .Stopped()
+                    .Settings(s => s with { UsePgRewind = true })
+                    .State(s => s.With(new() { Rewind = RewindState.Needed, RepairFailedAt = Given.Now }))
+            ),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Includes_data_that_has_left_the_history_where_no_setting_allows_the_repair()
     {
         var diverged = Given.Replica().State(s => s.With(new() { Rewind = RewindState.Needed }));
-        Assert.StartsWith("its data has left the history of the leader", Trouble.Of(diverged.Copy().Settings(s => s with { UsePgRewind = false })), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "its data has left the history of the leader",
+            Trouble.Of(diverged.Copy().Settings(s => s with { UsePgRewind = false })),
+            StringComparison.Ordinal
+        );
         Assert.Null(Trouble.Of(diverged.Settings(s => s with { UsePgRewind = true })));
     }
 
     [Fact]
     public void Includes_a_rewind_that_failed_until_the_server_follows_another_history()
     {
-        var failed = Given.Replica().State(s => s.With(new() { Rewind = RewindState.Failed })).Settings(s => s with { UsePgRewind = true });
+        var failed = Given
+            .Replica()
+            .State(s => s.With(new() { Rewind = RewindState.Failed }))
+            .Settings(s => s with { UsePgRewind = true });
         Assert.StartsWith("pg_rewind has failed", Trouble.Of(failed), StringComparison.Ordinal);
         Assert.Equal(PostgresState.Diverged, PublishedState.State(failed));
 
@@ -62,13 +80,20 @@ public class What_a_member_cannot_mend
     [Fact]
     public void Keeps_readers_from_a_former_primary_only_while_another_leads()
     {
-        var former = Given.Replica().LeadBy("c").State(s => s.With(new() { Rewind = RewindState.CheckDue, MayHaveOwnRows = true }));
+        var former = Given
+            .Replica()
+            .LeadBy("c")
+            .State(s => s.With(new() { Rewind = RewindState.CheckDue, MayHaveOwnRows = true }));
         Assert.True(PublishedState.RefusesReaders(former));
         Assert.Equal(PostgresState.Running, PublishedState.State(former));
         Assert.False(PublishedState.RefusesReaders(former.Copy().NobodyLeads()));
         Assert.False(PublishedState.RefusesReaders(former.Copy().Paused()));
         Assert.False(PublishedState.RefusesReaders(former.Copy().OfStandbyCluster()));
-        Assert.False(PublishedState.RefusesReaders(Given.Replica().LeadBy("c").State(s => s.With(new() { Rewind = RewindState.CheckDue }))));
+        Assert.False(
+            PublishedState.RefusesReaders(
+                Given.Replica().LeadBy("c").State(s => s.With(new() { Rewind = RewindState.CheckDue }))
+            )
+        );
     }
 
     [Fact]
@@ -92,11 +117,17 @@ public class What_a_member_cannot_mend
     /// <summary>Each copy makes the source crash, so the try after it is refused.</summary>
     [Fact]
     public void Does_not_forget_costly_tries_after_one_that_cost_nothing() =>
-        Assert.Equal(Given.Now + TimeSpan.FromSeconds(80), NewCopy.NextAt(FailingAfter([3600, 0, 3600, 0, 3600, 0, 3600])));
+        Assert.Equal(
+            Given.Now + TimeSpan.FromSeconds(80),
+            NewCopy.NextAt(FailingAfter([3600, 0, 3600, 0, 3600, 0, 3600]))
+        );
 
     [Fact]
     public void Waits_for_a_loop_wait_that_was_raised_meanwhile() =>
-        Assert.Equal(TimeSpan.FromSeconds(60), Failing(2).State.Server.FailedCopies.WaitUnder(new("a"), TimeSpan.FromSeconds(60)));
+        Assert.Equal(
+            TimeSpan.FromSeconds(60),
+            Failing(2).State.Server.FailedCopies.WaitUnder(new("a"), TimeSpan.FromSeconds(60))
+        );
 
     [Fact]
     public void Is_tried_soon_when_another_leads() =>
@@ -106,22 +137,35 @@ public class What_a_member_cannot_mend
     public void Is_forgotten_when_the_operator_asks_for_a_copy_or_one_has_come_off()
     {
         var state = Failing(3).State;
-        Assert.Equal(0, state.After(new OperationBegan(new Reinitialization(FromLeader: false))).Server.FailedCopies.Count);
+        Assert.Equal(
+            0,
+            state.After(new OperationBegan(new Reinitialization(FromLeader: false))).Server.FailedCopies.Count
+        );
         Assert.Equal(0, state.After(Ended(new JobResult.Started(StartOutcome.Running, ""))).Server.FailedCopies.Count);
         Assert.Equal(3, state.After(Ended(new JobResult.Cancelled())).Server.FailedCopies.Count);
         var again = Given.EmptyDirectory().State(_ => After.Readings(Given.EmptyDirectory())).Build().State;
-        Assert.Equal(new FailedCopies(2, new("a"), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(20)), again.After(Ended(new JobResult.Failed("why"))).After(Ended(new JobResult.Failed("why"))).Server.FailedCopies);
+        Assert.Equal(
+            new FailedCopies(2, new("a"), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(20)),
+            again
+                .After(Ended(new JobResult.Failed("why")))
+                .After(Ended(new JobResult.Failed("why")))
+                .Server.FailedCopies
+        );
     }
 
-    private static NodeView Failing(int count, int afterSeconds = 3600) => FailingAfter(Enumerable.Repeat(afterSeconds, count));
+    private static NodeView Failing(int count, int afterSeconds = 3600) =>
+        FailingAfter(Enumerable.Repeat(afterSeconds, count));
 
     /// <param name="seconds">What each try took.</param>
     private static NodeView FailingAfter(IEnumerable<int> seconds)
     {
         var loopWait = Given.EmptyDirectory().Build().Settings.LoopWait;
-        var copies = seconds.Aggregate(default(FailedCopies), (before, took) => before.AndAnother(new("a"), TimeSpan.FromSeconds(took), loopWait));
+        var copies = seconds.Aggregate(default(FailedCopies), (before, took) =>
+            before.AndAnother(new("a"), TimeSpan.FromSeconds(took), loopWait)
+        );
         return Given.EmptyDirectory().State(s => s.With(new() { RepairFailedAt = Given.Now, FailedCopies = copies }));
     }
 
-    private static JobEnded Ended(JobResult result) => new(Copy, result, Given.EmptyDirectory().Build().Settings, Given.Now, TimeSpan.FromSeconds(3));
+    private static JobEnded Ended(JobResult result) =>
+        new(Copy, result, Given.EmptyDirectory().Build().Settings, Given.Now, TimeSpan.FromSeconds(3));
 }

@@ -23,7 +23,8 @@ public class What_a_running_server_is_told
         Assert.False(Due(Applied().Settings(s => s with { Serial = s.Serial + 1 }))!.Plan.Force);
 
     [Fact]
-    public void Is_only_what_differs_after_a_start_that_has_read_everything() => Assert.False(Due(Given.Primary())!.Plan.Force);
+    public void Is_only_what_differs_after_a_start_that_has_read_everything() =>
+        Assert.False(Due(Given.Primary())!.Plan.Force);
 
     /// <summary>The agent before may have written files, and have been killed before it could tell.</summary>
     [Fact]
@@ -33,7 +34,10 @@ public class What_a_running_server_is_told
     [Fact]
     public void Is_known_from_its_start_on()
     {
-        var stopped = Given.Stopped().Settings(s => s with { Reloads = 3 }).State(s => s.With(new() { ReloadsTold = null }));
+        var stopped = Given
+            .Stopped()
+            .Settings(s => s with { Reloads = 3 })
+            .State(s => s.With(new() { ReloadsTold = null }));
         Assert.Equal(3, After.Readings(stopped).Server.ReloadsTold);
     }
 
@@ -49,13 +53,23 @@ public class What_a_running_server_is_told
     [Fact]
     public void Leaves_nothing_waiting_for_a_restart_once_it_was_restarted()
     {
-        var running = Given.Primary().State(s => s.With(new()
-        {
-            PendingRestart = [new("shared_buffers", "16MB", "1GB")],
-            Served = (4711, new FileIdentity(1, 2)),
-        }));
+        var running = Given
+            .Primary()
+            .State(s =>
+                s.With(
+                    new()
+                    {
+                        PendingRestart = [new("shared_buffers", "16MB", "1GB")],
+                        Served = (4711, new FileIdentity(1, 2)),
+                    }
+                )
+            );
         Assert.Single(After.Readings(running).Server.PendingRestart);
-        Assert.Empty(After.Readings(running.State(s => s.With(new() { Served = (4710, new FileIdentity(1, 2)) }))).Server.PendingRestart);
+        Assert.Empty(
+            After
+                .Readings(running.State(s => s.With(new() { Served = (4710, new FileIdentity(1, 2)) })))
+                .Server.PendingRestart
+        );
     }
 
     /// <summary>Its member key, and its part in an election, hang on a session that is kept alive in the same round of upkeep.</summary>
@@ -67,20 +81,34 @@ public class What_a_running_server_is_told
         var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null);
         var node = new LiveNode(identity, wake);
         var runner = new UpkeepRunner(
-            new StoreThatConfirmsNothing(isSilent: false), new RunningPrimary(time) { HangsOverConfiguration = true }, new NoPeers(),
-            new Announcer(new ScriptsThatListen(), new FixedSettings(HaSettings.Default), node), node,
-            new Background(wake, new(time, NullLogger.Instance)), time, NullLogger.Instance);
+            new StoreThatConfirmsNothing(isSilent: false),
+            new RunningPrimary(time) { HangsOverConfiguration = true },
+            new NoPeers(),
+            new Announcer(new ScriptsThatListen(), new FixedSettings(HaSettings.Default), node),
+            node,
+            new Background(wake, new(time, NullLogger.Instance)),
+            time,
+            NullLogger.Instance
+        );
         NodeView view = Given.Replica();
 
-        time.Run(view.Settings.Ttl - view.Settings.LoopWait, () => runner.Start(view, [Due(Given.Primary())!, new Duty.KeepSession()]));
+        time.Run(view.Settings.Ttl - view.Settings.LoopWait, () =>
+            runner.Start(view, [Due(Given.Primary())!, new Duty.KeepSession()])
+        );
 
         Assert.NotNull(node.State.UpkeepDone.SessionKeptAt);
         Assert.True(UpkeepRunner.Longest(view.Settings) * 2 + view.Settings.LoopWait <= view.Settings.Ttl);
     }
 
-    private static HaSettings Reloaded(HaSettings settings) => settings with { Serial = settings.Serial + 1, Reloads = settings.Reloads + 1 };
+    private static HaSettings Reloaded(HaSettings settings) =>
+        settings with
+        {
+            Serial = settings.Serial + 1,
+            Reloads = settings.Reloads + 1,
+        };
 
-    private static Given Applied() => Given.Primary().State(s => s.With(new() { Applied = Due(Given.Primary())!.Applied }));
+    private static Given Applied() =>
+        Given.Primary().State(s => s.With(new() { Applied = Due(Given.Primary())!.Applied }));
 
     private static Duty.Apply? Due(NodeView view) => (Duty.Apply?)ConfigurationDuty.Due(view);
 }

@@ -15,14 +15,21 @@ public class What_a_standby_leader_does
     {
         var told = ((Duty.Apply)ConfigurationDuty.Due(Leader())!).Plan.Follow!;
         Assert.Equal(("postgres://10.9.9.9:5432", "10.9.9.9:5432"), (told.ConnUrl, told.Remote?.Address));
-        Assert.Equal(new("a"), ((Duty.Apply)ConfigurationDuty.Due(Given.Replica().OfStandbyCluster())!).Plan.Follow!.Name);
+        Assert.Equal(
+            new("a"),
+            ((Duty.Apply)ConfigurationDuty.Due(Given.Replica().OfStandbyCluster())!).Plan.Follow!.Name
+        );
     }
 
     [Fact]
     public void Is_to_tell_how_far_it_is_and_to_keep_a_slot_for_each_member()
     {
         NodeView view = Leader().With(v => v with { IsTick = true });
-        Assert.Contains($"\"optime\":{Given.Here.Value}", ((Duty.WriteStatus)StatusRecordDuty.Due(view)!).Json, StringComparison.Ordinal);
+        Assert.Contains(
+            $"\"optime\":{Given.Here.Value}",
+            ((Duty.WriteStatus)StatusRecordDuty.Due(view)!).Json,
+            StringComparison.Ordinal
+        );
         Assert.All(WantedSlots.Physical(view, view.Sql()!, view.Cluster!).Values, slot => Assert.True(slot.IsUsedHere));
         Assert.Equal(PostgresRole.StandbyLeader, PublishedState.Role(view));
     }
@@ -39,7 +46,9 @@ public class What_a_standby_leader_does
     [Fact]
     public void Is_told_to_the_scripts_as_a_role_of_its_own_also_when_the_store_falls_silent()
     {
-        var (told, news) = Announcements.After(Leader().State(s => s.After(new Announced(new(PostgresRole.Primary, 4710)))));
+        var (told, news) = Announcements.After(
+            Leader().State(s => s.After(new Announced(new(PostgresRole.Primary, 4710))))
+        );
         Assert.Equal(new Callback(CallbackKind.OnRoleChange, PostgresRole.StandbyLeader), news);
         Assert.Null(Announcements.After(Leader().StoreSilent().State(s => s.After(new Announced(told!)))).News);
     }

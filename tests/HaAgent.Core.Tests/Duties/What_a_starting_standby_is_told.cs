@@ -25,10 +25,21 @@ public class What_a_starting_standby_is_told
 
     [Fact]
     public void Is_told_to_another_postmaster_too() =>
-        Assert.NotNull(Due(Told(Starting()).With(v => v with { Postgres = v.Postgres with { Process = new ServerProcess.Running(4712, v.At) } })));
+        Assert.NotNull(
+            Due(
+                Told(Starting())
+                    .With(v =>
+                        v with
+                        {
+                            Postgres = v.Postgres with { Process = new ServerProcess.Running(4712, v.At) },
+                        }
+                    )
+            )
+        );
 
     [Fact]
-    public void Changes_with_the_leader() => Assert.Equal("c", Due(Told(Starting()).LeadBy("c"))?.Plan.Follow?.Name.Value);
+    public void Changes_with_the_leader() =>
+        Assert.Equal("c", Due(Told(Starting()).LeadBy("c"))?.Plan.Follow?.Name.Value);
 
     [Fact]
     public void Is_told_again_fully_once_it_answers()
@@ -50,7 +61,9 @@ public class What_a_starting_standby_is_told
 
     [Fact]
     public void Is_nothing_while_the_leader_publishes_no_address() =>
-        Assert.Null(Due(Starting().Store(c => c with { Members = [Given.Member("a", "primary") with { ConnUrl = null }] })));
+        Assert.Null(
+            Due(Starting().Store(c => c with { Members = [Given.Member("a", "primary") with { ConnUrl = null }] }))
+        );
 
     [Fact]
     public void Is_nothing_when_the_key_is_its_own_or_it_is_to_follow_nobody()
@@ -73,10 +86,23 @@ public class What_a_starting_standby_is_told
     [Fact]
     public void Is_nothing_when_no_signal_file_says_that_it_is_a_standby() // S6
     {
-        Assert.Null(Due(Starting().With(v => v with
-        {
-            Postgres = v.Postgres with { Directory = (DataDirectory.Initialized)v.Postgres.Directory with { HasStandbySignal = false } },
-        })));
+        Assert.Null(
+            Due(
+                Starting()
+                    .With(v =>
+                        v with
+                        {
+                            Postgres = v.Postgres with
+                            {
+                                Directory = (DataDirectory.Initialized)v.Postgres.Directory with
+                                {
+                                    HasStandbySignal = false,
+                                },
+                            },
+                        }
+                    )
+            )
+        );
         Assert.Null(Due(Starting().Directory(new DataDirectory.Unreadable("the disk does not answer"))));
     }
 
@@ -85,15 +111,33 @@ public class What_a_starting_standby_is_told
     {
         Assert.Null(Due(Starting().Job(new JobSpec.Stop(""))));
         Assert.Null(Due(Starting().State(s => s.With(new() { Fencing = true }))));
-        Assert.Null(Due(Starting().State(s => s.With(new()
-        {
-            Operation = Given.Down(new("c"), new(1), new(1), Given.Now, released: true, forShutdown: false, []),
-        }))));
+        Assert.Null(
+            Due(
+                Starting()
+                    .State(s =>
+                        s.With(
+                            new()
+                            {
+                                Operation = Given.Down(
+                                    new("c"),
+                                    new(1),
+                                    new(1),
+                                    Given.Now,
+                                    released: true,
+                                    forShutdown: false,
+                                    []
+                                ),
+                            }
+                        )
+                    )
+            )
+        );
     }
 
     /// <summary>Whom the start was told to follow may have gone since.</summary>
     [Fact]
-    public void Comes_while_the_start_itself_is_waited_for() => Assert.NotNull(Due(Starting().Job(new JobSpec.StartReplica(null, default, ""))));
+    public void Comes_while_the_start_itself_is_waited_for() =>
+        Assert.NotNull(Due(Starting().Job(new JobSpec.StartReplica(null, default, ""))));
 
     [Fact]
     public void Is_nothing_when_it_is_silent_for_another_reason_or_not_there() // S6

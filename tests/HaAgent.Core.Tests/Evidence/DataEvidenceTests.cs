@@ -59,16 +59,26 @@ public class DataEvidenceTests
     [Fact]
     public void StoppedLeaderIsNotBehind_WhenTheOptimeIsInsideItsLastRecord()
     {
-        var node = new ObservedNode(Given.Stopped("a"))
-            .WithDirectory(d => d with { HasStandbySignal = false, State = ControlState.InProduction });
+        var node = new ObservedNode(Given.Stopped("a")).WithDirectory(d =>
+            d with
+            {
+                HasStandbySignal = false,
+                State = ControlState.InProduction,
+            }
+        );
         Assert.Null(Objection(node.Observe(given => given.Running(inRecovery: true, Given.Here.Value - 80))));
     }
 
     [Fact]
     public void NewCopyNeedNotReachTheNewerHistoryThatItReplaces()
     {
-        var node = new ObservedNode(Given.Replica()).ReplayTo(Start + 80).Observe(given => given.State(s =>
-            s.With(new() { Record = s.Data.Record with { HasNewerHistory = true, ClusterTimeline = new(3) } })));
+        var node = new ObservedNode(Given.Replica())
+            .ReplayTo(Start + 80)
+            .Observe(given =>
+                given.State(s =>
+                    s.With(new() { Record = s.Data.Record with { HasNewerHistory = true, ClusterTimeline = new(3) } })
+                )
+            );
         node.StopAt(Start).WithDirectory(d => d with { CopyId = "second" });
         Assert.Null(Objection(node.Observe(given => given.Running(inRecovery: true, Start))));
     }
@@ -125,8 +135,9 @@ public class DataEvidenceTests
             IsSameTimeline = isSameTimeline,
         };
         var compare = new JobSpec.Compare(new(new("a"), "postgres://a"));
-        var node = new ObservedNode(Given.Replica())
-            .Observe(given => given.State(s => After.Job(s, compare, new JobResult.Compared(facts))));
+        var node = new ObservedNode(Given.Replica()).Observe(given =>
+            given.State(s => After.Job(s, compare, new JobResult.Compared(facts)))
+        );
 
         Assert.Equal(isNewer, node.RestartAgent(given => given).Record.HasNewerHistory);
         Assert.False(node.WithDirectory(d => d with { CopyId = "second" }).Record.HasNewerHistory);
@@ -134,8 +145,13 @@ public class DataEvidenceTests
 
     private static ReasonId? Objection(ObservedNode node) => Eligibility.CheckData(node.View)?.Id;
 
-    private static ClusterState Flushed(ClusterState cluster, string name, ulong lsn) => cluster with
-    {
-        Status = cluster.Status with { Timeline = new(1), Flushed = cluster.Status.Flushed.SetItem(name, new(lsn)) },
-    };
+    private static ClusterState Flushed(ClusterState cluster, string name, ulong lsn) =>
+        cluster with
+        {
+            Status = cluster.Status with
+            {
+                Timeline = new(1),
+                Flushed = cluster.Status.Flushed.SetItem(name, new(lsn)),
+            },
+        };
 }

@@ -32,26 +32,40 @@ public class DcsRollbackTests
     [Fact]
     public void PrimaryReclaimsTheLock_WhenTheRefusedRenewalArrivesFirst()
     {
-        var node = new ObservedNode(Given.Primary()).Observe(given => given.Store(Wiped).State(state =>
-            After.Lease(state, given.Build().Settings, StoreRequest.Renewing, LeaseAnswer.NotHeld("gone"), Given.Now)));
+        var node = new ObservedNode(Given.Primary()).Observe(given =>
+            given
+                .Store(Wiped)
+                .State(state =>
+                    After.Lease(
+                        state,
+                        given.Build().Settings,
+                        StoreRequest.Renewing,
+                        LeaseAnswer.NotHeld("gone"),
+                        Given.Now
+                    )
+                )
+        );
         Assert.IsType<Decision.ReclaimLease>(node.Decision);
     }
 
     [Fact]
     public void PrimaryIsFenced_WhenAnotherWasPromotedSinceTheRollback()
     {
-        var node = new ObservedNode(Given.Primary()).WithDcs(c => Wiped(c) with
-        {
-            Leader = new(new("b"), new(3), 66, 3),
-            Members = [Given.Member("b", "primary") with { Timeline = new(2) }],
-        });
+        var node = new ObservedNode(Given.Primary()).WithDcs(c =>
+            Wiped(c) with
+            {
+                Leader = new(new("b"), new(3), 66, 3),
+                Members = [Given.Member("b", "primary") with { Timeline = new(2) }],
+            }
+        );
         Assert.IsType<Decision.Fence>(node.Decision);
     }
 
     [Fact]
     public void PrimaryIsFenced_WhenOnlyTheLeaderKeyIsDeleted() =>
         Assert.IsType<Decision.Fence>(
-            new ObservedNode(Given.Primary()).WithDcs(c => c with { Leader = null }).Decision);
+            new ObservedNode(Given.Primary()).WithDcs(c => c with { Leader = null }).Decision
+        );
 
     [Fact]
     public void RestartedAgentNoticesTheRollback_UntilALeaderHasRepairedIt()
@@ -66,8 +80,9 @@ public class DcsRollbackTests
     [Fact]
     public void RestoredRequestDoesNotForceAFailover()
     {
-        var node = new ObservedNode(Given.Replica())
-            .Observe(given => given.Store(Rollbacks["lower revision"]).NobodyLeads().Requested("", "b"));
+        var node = new ObservedNode(Given.Replica()).Observe(given =>
+            given.Store(Rollbacks["lower revision"]).NobodyLeads().Requested("", "b")
+        );
         Assert.False(Eligibility.IsForced(node.View));
         Assert.IsNotType<Decision.RaceForLease>(node.Decision);
     }
@@ -75,8 +90,9 @@ public class DcsRollbackTests
     [Fact]
     public void RestoredSyncDoesNotElectAStandbyThatHasLeftIt()
     {
-        var node = new ObservedNode(Given.Replica().Synchronous(0, "c"))
-            .Observe(given => given.Store(Rollbacks["lower revision"]).Synchronous(0, "b").NobodyLeads());
+        var node = new ObservedNode(Given.Replica().Synchronous(0, "c")).Observe(given =>
+            given.Store(Rollbacks["lower revision"]).Synchronous(0, "b").NobodyLeads()
+        );
         Assert.Equal(1, SyncElection.VotesMissing(node.View));
         Assert.False(SyncElection.MayLackCommits(node.View, new("c")));
     }
@@ -84,8 +100,9 @@ public class DcsRollbackTests
     [Fact]
     public void RestartedAgentDoesNotElectItselfByAnOutdatedSync()
     {
-        var node = new ObservedNode(Given.Replica().Synchronous(0, "b"))
-            .RestartAgent(given => given.Store(Rollbacks["another cluster ID"]).Synchronous(0, "c").NobodyLeads());
+        var node = new ObservedNode(Given.Replica().Synchronous(0, "b")).RestartAgent(given =>
+            given.Store(Rollbacks["another cluster ID"]).Synchronous(0, "c").NobodyLeads()
+        );
         Assert.Equal(1, SyncElection.VotesMissing(node.View));
         Assert.Equal(1, SyncElection.VotesMissing(node.WithDcs(c => c with { Sync = SyncState.Off }).View));
     }
@@ -116,5 +133,8 @@ public class DcsRollbackTests
     }
 
     private static ClusterState Wiped(ClusterState cluster) =>
-        ClusterState.Empty with { Mark = cluster.Mark with { Revision = 0 } };
+        ClusterState.Empty with
+        {
+            Mark = cluster.Mark with { Revision = 0 },
+        };
 }

@@ -37,26 +37,38 @@ internal sealed class ObservedNode
         Observe(given => given.Directory(change(given.Build().Directory()!)), seconds: 0);
 
     /// <summary>A new probe of the running server.</summary>
-    public ObservedNode Probe(Func<SqlReading.Answered, SqlReading.Answered> change, int seconds = 1) => Observe(
-        given => given.With(v =>
-            v with { Postgres = v.Postgres with { Sql = change(v.Sql()! with { AskedAt = v.At }) } }),
-        seconds);
+    public ObservedNode Probe(Func<SqlReading.Answered, SqlReading.Answered> change, int seconds = 1) =>
+        Observe(
+            given =>
+                given.With(v =>
+                    v with
+                    {
+                        Postgres = v.Postgres with { Sql = change(v.Sql()! with { AskedAt = v.At }) },
+                    }
+                ),
+            seconds
+        );
 
     public ObservedNode ReplayTo(ulong lsn) => Probe(sql => sql with { Received = new(lsn), Replayed = new(lsn) });
 
     public ObservedNode FlushTo(ulong lsn) => Probe(sql => sql with { Flushed = new(lsn) });
 
     /// <summary>The server has stopped, and its WAL ends here.</summary>
-    public ObservedNode StopAt(ulong lsn, uint timeline = 1) => Observe(given => given.With(v => v with
-    {
-        Postgres = v.Postgres with
-        {
-            Process = new ServerProcess.None(v.At),
-            Directory = v.Directory()! with { WalEnd = new WalPosition(new(timeline), new(lsn)) },
-        },
-    }));
+    public ObservedNode StopAt(ulong lsn, uint timeline = 1) =>
+        Observe(given =>
+            given.With(v =>
+                v with
+                {
+                    Postgres = v.Postgres with
+                    {
+                        Process = new ServerProcess.None(v.At),
+                        Directory = v.Directory()! with { WalEnd = new WalPosition(new(timeline), new(lsn)) },
+                    },
+                }
+            )
+        );
 
     /// <summary>A new agent starts with the record that this one saved.</summary>
-    public ObservedNode RestartAgent(Func<Given, Given> meanwhile) => Observe(given =>
-        meanwhile(given).State(state => new NodeState().After(new RecordLoaded(state.Data.Record))));
+    public ObservedNode RestartAgent(Func<Given, Given> meanwhile) =>
+        Observe(given => meanwhile(given).State(state => new NodeState().After(new RecordLoaded(state.Data.Record))));
 }

@@ -33,7 +33,8 @@ public class PlannedRestartTests
         var given = Given.Stopped("a").WithLease(TimeSpan.Zero).ObtainedBy(LockOrigin.Incumbent);
         var restart = Restart.Of(Given.Primary(), requestId: 1, timeout: null);
         var stopped = new ServerProcess.None(Given.Now - TimeSpan.FromSeconds(secondsAgo));
-        return given.Directory(given.Build().Directory()! with { State = state, HasStandbySignal = false })
+        return given
+            .Directory(given.Build().Directory()! with { State = state, HasStandbySignal = false })
             .With(v => v with { Postgres = v.Postgres with { Process = stopped } })
             .State(s => s.After(new OperationBegan(restart)));
     }

@@ -6,8 +6,11 @@ namespace HaAgent.Core.Tests.Evidence;
 
 public class StandbyTrustTests
 {
-    private static readonly WalSender Member =
-        new(1, "replicator", "b", "10.0.0.2", "streaming", "sync", 1, Given.Here) { Replayed = Given.Here, Slot = "b" };
+    private static readonly WalSender Member = new(1, "replicator", "b", "10.0.0.2", "streaming", "sync", 1, Given.Here)
+    {
+        Replayed = Given.Here,
+        Slot = "b",
+    };
 
     private static readonly Dictionary<string, WalSender[]> Impostors = new()
     {
@@ -45,23 +48,32 @@ public class StandbyTrustTests
     [Theory]
     [InlineData("creating replica", false)]
     [InlineData("running", true)]
-    public void EmptiesSync_InStrictMode_WhenTheStandbyHasOtherData(
-        string state, bool isUnverified) => AssertEmptiesSync(
-        StrictPrimary().WithDcs(c => WithB(c, b => b with { State = state, IsDataUnverified = isUnverified })));
+    public void EmptiesSync_InStrictMode_WhenTheStandbyHasOtherData(string state, bool isUnverified) =>
+        AssertEmptiesSync(
+            StrictPrimary().WithDcs(c => WithB(c, b => b with { State = state, IsDataUnverified = isUnverified }))
+        );
 
     private static void AssertEmptiesSync(ObservedNode node) =>
         Assert.Empty(Assert.IsType<SyncView.Change.OfSync>(SyncView.Next(node.View)).Standbys);
 
     private static ClusterState WithB(ClusterState cluster, Func<Member, Member> change) =>
-        cluster with { Members = cluster.Members.SetItem(1, change(cluster.Members[1])) };
+        cluster with
+        {
+            Members = cluster.Members.SetItem(1, change(cluster.Members[1])),
+        };
 
     /// <summary>The primary a, with b as its synchronous standby in a steady state.</summary>
     private static ObservedNode StrictPrimary()
     {
-        var given = Given.Primary().Synchronous(0, "b").Settings(s => s with { Sync = s.Sync with { IsStrict = true } })
+        var given = Given
+            .Primary()
+            .Synchronous(0, "b")
+            .Settings(s => s with { Sync = s.Sync with { IsStrict = true } })
             .Slots(new SlotReading("b", IsPhysical: true, Active: true, Given.Here, default, false, null, null, false))
-            .State(s => s.After(new Core.Replication.SyncStepBegan(null, "b"))
-                .After(new Core.Replication.SyncStepEnded(IsWritten: false, Given.Now)));
+            .State(s =>
+                s.After(new Core.Replication.SyncStepBegan(null, "b"))
+                    .After(new Core.Replication.SyncStepEnded(IsWritten: false, Given.Now))
+            );
         return new ObservedNode(given)
             .Probe(sql => sql with { SynchronousStandbyNames = "b", CheckpointerWaits = true, WalSenders = [Member] })
             .Probe(sql => sql);

@@ -8,8 +8,10 @@ namespace HaAgent.Core.Tests.Jobs;
 
 public class A_before_stop_script
 {
-    private static readonly HaSettings Drained =
-        HaSettings.Default with { Commands = OperatorCommands.Read(new JsonObject { ["before_stop"] = "drain" }, null, []) };
+    private static readonly HaSettings Drained = HaSettings.Default with
+    {
+        Commands = OperatorCommands.Read(new JsonObject { ["before_stop"] = "drain" }, null, []),
+    };
 
     private readonly StoppingServer _server = new(TimeSpan.FromSeconds(1));
     private readonly ScriptsThatListen _scripts = new();
@@ -58,8 +60,13 @@ public class A_before_stop_script
         Assert.Empty(_scripts.Run);
     }
 
-    private Task<JobResult> StopAsync(CancellationToken cancelled) => Steps.StopForHandOverAsync(
-        new(new("b"), ForShutdown: false, Manual: false, new(99)), _ => { }, (_, _) => { }, cancelled);
+    private Task<JobResult> StopAsync(CancellationToken cancelled) =>
+        Steps.StopForHandOverAsync(
+            new(new("b"), ForShutdown: false, Manual: false, new(99)),
+            _ => { },
+            (_, _) => { },
+            cancelled
+        );
 
     private static async Task<StepResult> UntilCalledOff(CancellationToken calledOff)
     {

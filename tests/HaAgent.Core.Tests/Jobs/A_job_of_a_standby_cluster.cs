@@ -13,7 +13,11 @@ namespace HaAgent.Core.Tests.Jobs;
 public class A_job_of_a_standby_cluster
 {
     public static TheoryData<JobSpec> ThatMakeWritable =>
-        [new JobSpec.Promote(new(2), Instant.Never), new JobSpec.StartPrimary(Instant.Never, TimeSpan.Zero, "restart"), new JobSpec.Bootstrap()];
+        [
+            new JobSpec.Promote(new(2), Instant.Never),
+            new JobSpec.StartPrimary(Instant.Never, TimeSpan.Zero, "restart"),
+            new JobSpec.Bootstrap(),
+        ];
 
     [Theory]
     [MemberData(nameof(ThatMakeWritable))]
@@ -22,8 +26,15 @@ public class A_job_of_a_standby_cluster
         using var time = new VirtualTime();
         var server = new RunningPrimary(time); // it fails whoever asks it for more than a look
         var settings = new FixedSettings(HaSettings.Default with { Standby = new("10.9.9.9:5432", null) });
-        using var runner = new JobRunner(server, new ScriptsThatListen(), settings, new GuardThatRemembers(null),
-            new Background(new WakeUp(), new(time, NullLogger.Instance)), time, NullLogger.Instance)
+        using var runner = new JobRunner(
+            server,
+            new ScriptsThatListen(),
+            settings,
+            new GuardThatRemembers(null),
+            new Background(new WakeUp(), new(time, NullLogger.Instance)),
+            time,
+            NullLogger.Instance
+        )
         {
             Order = () => new GuardOrder.Disarm(),
         };

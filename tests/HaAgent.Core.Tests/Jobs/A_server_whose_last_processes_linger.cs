@@ -15,8 +15,10 @@ public class A_server_whose_last_processes_linger
     public async Task Is_started_again_within_seconds_when_an_operator_restarts_it()
     {
         var server = new StoppingServer(shutsDownAfter: TimeSpan.FromSeconds(1));
-        Assert.IsType<JobResult.Done>(await Steps(server).StopForRestartAsync(
-            new(Checkpoint: true), _ => { }, (_, _) => { }, CancellationToken.None));
+        Assert.IsType<JobResult.Done>(
+            await Steps(server)
+                .StopForRestartAsync(new(Checkpoint: true), _ => { }, (_, _) => { }, CancellationToken.None)
+        );
         Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
         Assert.Equal(TimeSpan.FromSeconds(6), Took(server));
     }

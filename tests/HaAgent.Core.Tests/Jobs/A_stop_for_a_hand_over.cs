@@ -11,8 +11,12 @@ namespace HaAgent.Core.Tests.Jobs;
 
 public class A_stop_for_a_hand_over
 {
-    private static readonly JobSpec.StopForHandOver ForSwitchover =
-        new(new("b"), ForShutdown: false, Manual: false, new(99));
+    private static readonly JobSpec.StopForHandOver ForSwitchover = new(
+        new("b"),
+        ForShutdown: false,
+        Manual: false,
+        new(99)
+    );
     private static readonly JobResult.Failed NotClean = new("was ended at once");
 
     [Fact]
@@ -47,7 +51,9 @@ public class A_stop_for_a_hand_over
     public async Task That_hangs_is_ended_at_once_at_its_limit_and_proves_nothing()
     {
         var server = new Running(shutsDownAfter: null);
-        Assert.IsType<JobResult.Failed>(await server.StopAsync(ForSwitchover with { Limit = TimeSpan.FromSeconds(25) }));
+        Assert.IsType<JobResult.Failed>(
+            await server.StopAsync(ForSwitchover with { Limit = TimeSpan.FromSeconds(25) })
+        );
         Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
         Assert.Equal(TimeSpan.FromSeconds(25.2), server.Took); // a last look whether it was clean after all
     }
@@ -65,31 +71,44 @@ public class A_stop_for_a_hand_over
     [InlineData(25)]
     public void Of_a_switchover_is_limited_by_primary_stop_timeout_if_that_is_set(int seconds)
     {
-        var limit = Assert.IsType<JobSpec.StopForHandOver>(
-            Given.Primary().Settings(s => s with { PrimaryStopTimeout = TimeSpan.FromSeconds(seconds) })
-                .Requested("a", "b").Says("b", Given.Here.Value)
-                .Decided<Decision.StartJob>().Job).Limit;
+        var limit = Assert
+            .IsType<JobSpec.StopForHandOver>(
+                Given
+                    .Primary()
+                    .Settings(s => s with { PrimaryStopTimeout = TimeSpan.FromSeconds(seconds) })
+                    .Requested("a", "b")
+                    .Says("b", Given.Here.Value)
+                    .Decided<Decision.StartJob>()
+                    .Job
+            )
+            .Limit;
         Assert.Equal(seconds > 0 ? TimeSpan.FromSeconds(seconds) : null, limit);
     }
 
     [Fact]
     public void Is_shown_as_stopping_while_it_takes_its_time() =>
-        Assert.Equal(PostgresState.Stopping, PublishedState.State(
-            Given.Primary().Job(ForSwitchover).With(v => v with { Job = v.Job! with { Phase = "stopping" } })));
+        Assert.Equal(
+            PostgresState.Stopping,
+            PublishedState.State(
+                Given.Primary().Job(ForSwitchover).With(v => v with { Job = v.Job! with { Phase = "stopping" } })
+            )
+        );
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void That_was_not_clean_ends_with_the_old_primary_starting_again_and_the_key_kept(bool paused)
     {
-        var given = Stopped(ForSwitchover).Settings(s => s with { PrimaryStartTimeout = TimeSpan.Zero, Pause = paused })
+        var given = Stopped(ForSwitchover)
+            .Settings(s => s with { PrimaryStartTimeout = TimeSpan.Zero, Pause = paused })
             .Polled();
         Assert.IsType<JobSpec.StartPrimary>(given.Decided<Decision.StartJob>().Job);
     }
 
     [Fact]
     public void That_was_not_clean_when_the_agent_ends_gives_the_key_away() =>
-        Stopped(ForSwitchover with { ForShutdown = true }).State(s => s.With(new() { ShutdownRequested = true }))
+        Stopped(ForSwitchover with { ForShutdown = true })
+            .State(s => s.With(new() { ShutdownRequested = true }))
             .Decided<Decision.ReleaseLease>();
 
     [Fact]
@@ -101,13 +120,32 @@ public class A_stop_for_a_hand_over
     }
 
     /// <summary>The old primary as the stop left it, with a lease that was confirmed at this moment.</summary>
-    private static Given Stopped(JobSpec.StopForHandOver stop) => Given.Stopped("a").WithLease(TimeSpan.Zero)
-        .Directory(new DataDirectory.Initialized(
-            Given.SystemId, ControlState.InProduction, new(new(1), Given.Here), false, false, false)
-        {
-            WalEnd = new(new(1), Given.Here),
-        })
-        .State(s => After.Job(s.After(new OperationBegan(new Switchover(stop.Candidate, stop.ForShutdown))), HaSettings.Default, stop, NotClean, Given.Now));
+    private static Given Stopped(JobSpec.StopForHandOver stop) =>
+        Given
+            .Stopped("a")
+            .WithLease(TimeSpan.Zero)
+            .Directory(
+                new DataDirectory.Initialized(
+                    Given.SystemId,
+                    ControlState.InProduction,
+                    new(new(1), Given.Here),
+                    false,
+                    false,
+                    false
+                )
+                {
+                    WalEnd = new(new(1), Given.Here),
+                }
+            )
+            .State(s =>
+                After.Job(
+                    s.After(new OperationBegan(new Switchover(stop.Candidate, stop.ForShutdown))),
+                    HaSettings.Default,
+                    stop,
+                    NotClean,
+                    Given.Now
+                )
+            );
 
     private sealed class Running(int? shutsDownAfter)
     {
@@ -121,9 +159,16 @@ public class A_stop_for_a_hand_over
 
         public TimeSpan Took => Instant.Now(_server) - Given.Now;
 
-        public Task<JobResult> StopAsync(JobSpec.StopForHandOver stop) => new JobSteps(
-                _server, new BeforeStop(_server, new ScriptsThatListen(), new FixedSettings(HaSettings.Default)), _server)
-            .StopForHandOverAsync(
-                stop, _ => { }, (took, what) => Told.Add(((int)took.TotalSeconds, what)), CancellationToken.None);
+        public Task<JobResult> StopAsync(JobSpec.StopForHandOver stop) =>
+            new JobSteps(
+                _server,
+                new BeforeStop(_server, new ScriptsThatListen(), new FixedSettings(HaSettings.Default)),
+                _server
+            ).StopForHandOverAsync(
+                stop,
+                _ => { },
+                (took, what) => Told.Add(((int)took.TotalSeconds, what)),
+                CancellationToken.None
+            );
     }
 }

@@ -30,7 +30,11 @@ public class LastRecordsTests
     [InlineData("cannot be queried", 10, true, Standby, Rejected)]
     [InlineData("has no host to query", 0, false)]
     public void Fails_WhenLossCannotBeRuledOut(
-        string reason, int expectedSeconds, bool endsWithShutdown, params SourceHostState[] hosts)
+        string reason,
+        int expectedSeconds,
+        bool endsWithShutdown,
+        params SourceHostState[] hosts
+    )
     {
         var (result, seconds) = Receive(() => Survey(endsWithShutdown, hosts));
 
@@ -50,8 +54,10 @@ public class LastRecordsTests
     }
 
     [Fact]
-    public void Fails_WhenLocalPositionIsUnknown() => Assert.IsType<JobResult.Failed>(
-        Receive(() => Survey(endsWithShutdown: true, Stopped) with { Received = Lsn.Unknown }).Result);
+    public void Fails_WhenLocalPositionIsUnknown() =>
+        Assert.IsType<JobResult.Failed>(
+            Receive(() => Survey(endsWithShutdown: true, Stopped) with { Received = Lsn.Unknown }).Result
+        );
 
     [Fact]
     public void Succeeds_WhenDemotedSourceFinishesStarting()

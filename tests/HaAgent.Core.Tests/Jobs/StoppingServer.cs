@@ -21,7 +21,8 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public PostgresReading Latest => (IsHaltedStandby ? Given.Replica().ReplayPaused() : Given.Primary()).Build().Postgres;
+    public PostgresReading Latest =>
+        (IsHaltedStandby ? Given.Replica().ReplayPaused() : Given.Primary()).Build().Postgres;
 
     public event Action? Changed
     {
@@ -59,7 +60,10 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
     }
 
     public Task<bool> WaitForControlStateAsync(
-        ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop)
+        ImmutableArray<ControlState> states,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         var downAt = shutsDownAfter is { } takes ? _stopBegan + takes : Instant.Never;
         _now = Instant.Max(_now, Instant.Min(downAt, notAfter));
@@ -82,8 +86,10 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
         return Task.CompletedTask;
     }
 
-    public Task<ControlFacts?> ReadControlAsync(CancellationToken stop) => Task.FromResult<ControlFacts?>(new(
-        Given.SystemId, ControlState.ShutDown, new(new(1), Given.Here), Given.Here, default, Given.Here, false));
+    public Task<ControlFacts?> ReadControlAsync(CancellationToken stop) =>
+        Task.FromResult<ControlFacts?>(
+            new(Given.SystemId, ControlState.ShutDown, new(new(1), Given.Here), Given.Here, default, Given.Here, false)
+        );
 
     public Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop) => Task.FromResult(Latest);
 
@@ -92,9 +98,7 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    public void ProbeSoon()
-    {
-    }
+    public void ProbeSoon() { }
 
     public Task<StepResult> InitializeAsync(CancellationToken stop) => throw NotAsked();
 
@@ -127,14 +131,24 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
         throw NotAsked();
 
-    public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) => Task.FromResult(StepResult.Failed("not in force"));
+    public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) =>
+        Task.FromResult(StepResult.Failed("not in force"));
 
-    public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
+    public Task<LeaderSlots> AskSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
         throw NotAsked();
 
-    public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => throw NotAsked();
 

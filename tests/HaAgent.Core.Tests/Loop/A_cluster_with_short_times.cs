@@ -7,8 +7,16 @@ namespace HaAgent.Core.Tests.Loop;
 public class A_cluster_with_short_times
 {
     private const string Asked = """{"ttl":5,"loop_wait":1,"retry_timeout":1}""";
-    private static readonly Timing Short = new(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
-    private static readonly Timing Raised = new(TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3));
+    private static readonly Timing Short = new(
+        TimeSpan.FromSeconds(5),
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromSeconds(1)
+    );
+    private static readonly Timing Raised = new(
+        TimeSpan.FromSeconds(20),
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromSeconds(3)
+    );
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(200);
     private static readonly Member Peer = Given.Member("p", "replica");
 
@@ -29,7 +37,11 @@ public class A_cluster_with_short_times
     {
         using var node = Lowered();
         Assert.Contains("for 200 s", Assert.Single(node.Log.Of(1021)), StringComparison.Ordinal);
-        Assert.Contains("ttl=5, loop_wait=1, retry_timeout=1 is in force", Assert.Single(node.Log.Of(1023)), StringComparison.Ordinal);
+        Assert.Contains(
+            "ttl=5, loop_wait=1, retry_timeout=1 is in force",
+            Assert.Single(node.Log.Of(1023)),
+            StringComparison.Ordinal
+        );
         Assert.Empty(node.Log.Of(1020));
     }
 
@@ -39,8 +51,10 @@ public class A_cluster_with_short_times
         using var node = new VirtualNode(Asked).Started();
         Assert.Equal("""{"version":"0.0.0","features":["short-ttl"]}""", node.Store.Own!["haagent"]!.ToJsonString());
         node.Time.RunUntil(() => node.Store.Own["haagent"]!["ttl"] is not null, Wait + TimeSpan.FromSeconds(5));
-        Assert.Equal(("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
-            (node.Store.Own["haagent"]!.ToJsonString(), node.Store.KeyTtl.TotalSeconds));
+        Assert.Equal(
+            ("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
+            (node.Store.Own["haagent"]!.ToJsonString(), node.Store.KeyTtl.TotalSeconds)
+        );
     }
 
     [Fact]
@@ -67,7 +81,10 @@ public class A_cluster_with_short_times
     [Fact]
     public void Is_lowered_again_an_hour_and_ten_ttls_after_that_peer_has_gone()
     {
-        var (asked, raised) = (new Timing(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1)), TimeSpan.FromSeconds(20));
+        var (asked, raised) = (
+            new Timing(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1)),
+            TimeSpan.FromSeconds(20)
+        );
         using var node = new VirtualNode("""{"ttl":15,"loop_wait":10,"retry_timeout":1}""").Started(); // a long loop_wait: the hour has few turns
         node.Time.RunUntil(() => node.InForce == asked, Wait + TimeSpan.FromSeconds(15));
         node.Time.Run(TimeSpan.FromMinutes(1), () => node.Store.Join(Peer));
@@ -83,7 +100,11 @@ public class A_cluster_with_short_times
         using var node = Lowered();
         node.Store.Weather = Weather.CutOff;
         node.Time.Run(TimeSpan.FromSeconds(20));
-        Assert.InRange(node.Store.KeyEnds - node.Server.EndedAt!.Value, TimeSpan.FromSeconds(1.3), TimeSpan.FromSeconds(1.4)); // ends 5 s after, fenced 3.7 s
+        Assert.InRange(
+            node.Store.KeyEnds - node.Server.EndedAt!.Value,
+            TimeSpan.FromSeconds(1.3),
+            TimeSpan.FromSeconds(1.4)
+        ); // ends 5 s after, fenced 3.7 s
     }
 
     [Fact]
@@ -96,14 +117,20 @@ public class A_cluster_with_short_times
         Assert.Equal(5, node.Store.KeyTtl.TotalSeconds);
         node.Store.Weather = Weather.CutOff;
         node.Time.Run(TimeSpan.FromMinutes(1));
-        Assert.True(node.Server.EndedAt < node.Store.KeyEnds, $"ended at {node.Server.EndedAt}, its key at {node.Store.KeyEnds}");
+        Assert.True(
+            node.Server.EndedAt < node.Store.KeyEnds,
+            $"ended at {node.Server.EndedAt}, its key at {node.Store.KeyEnds}"
+        );
     }
 
     [Theory]
     [InlineData(4, 2)]
     [InlineData(28, 3)]
     [InlineData(null, 3)]
-    public void Leaves_a_restarted_agent_half_of_what_is_left_to_look_at_a_server_that_does_not_answer(int? secondsLeft, double atMost)
+    public void Leaves_a_restarted_agent_half_of_what_is_left_to_look_at_a_server_that_does_not_answer(
+        int? secondsLeft,
+        double atMost
+    )
     {
         using var node = new VirtualNode(Asked, secondsLeft is { } left ? TimeSpan.FromSeconds(left) : null);
         var began = node.Time.Now;

@@ -19,7 +19,10 @@ public class A_comparison_of_timelines
 
     [Fact]
     public void Is_due_after_a_rewind_too() =>
-        Assert.Equal(RewindState.CheckDue, Seen(Fresh.With(new() { Rewind = RewindState.Done }), own: 1, published: 2).Lineage.State);
+        Assert.Equal(
+            RewindState.CheckDue,
+            Seen(Fresh.With(new() { Rewind = RewindState.Done }), own: 1, published: 2).Lineage.State
+        );
 
     [Fact]
     public void Is_made_once_per_leader_and_timeline()
@@ -96,7 +99,10 @@ public class A_comparison_of_timelines
 
     [Fact]
     public void Is_not_due_with_a_leader_that_is_no_primary_yet() =>
-        Assert.Equal(RewindState.Idle, After.Readings(On(own: 1, published: 2).Store(Publishing("a", 2, role: "replica"))).Lineage.State);
+        Assert.Equal(
+            RewindState.Idle,
+            After.Readings(On(own: 1, published: 2).Store(Publishing("a", 2, role: "replica"))).Lineage.State
+        );
 
     [Fact]
     public void Is_not_due_with_oneself() =>
@@ -104,14 +110,24 @@ public class A_comparison_of_timelines
 
     [Fact]
     public void Does_not_take_back_what_is_known_already() =>
-        Assert.Equal(RewindState.Needed, Seen(Fresh.With(new() { Rewind = RewindState.Needed }), own: 1, published: 2).Lineage.State);
+        Assert.Equal(
+            RewindState.Needed,
+            Seen(Fresh.With(new() { Rewind = RewindState.Needed }), own: 1, published: 2).Lineage.State
+        );
 
     /// <summary>What failed may have been the tool. But two timelines of one number stream as if they were one.</summary>
     [Theory]
     [InlineData(false, RewindState.CheckDue)]
     [InlineData(true, RewindState.Failed)]
     public void Is_due_again_when_a_replica_streams_whose_rewind_failed(bool hasTwin, RewindState after) =>
-        Assert.Equal(after, Seen(Fresh.With(new() { Rewind = RewindState.Failed, HasTwinTimeline = hasTwin }), own: 1, published: 2).Lineage.State);
+        Assert.Equal(
+            after,
+            Seen(
+                Fresh.With(new() { Rewind = RewindState.Failed, HasTwinTimeline = hasTwin }),
+                own: 1,
+                published: 2
+            ).Lineage.State
+        );
 
     [Fact]
     public void That_told_nothing_stays_due() // S6
@@ -128,23 +144,44 @@ public class A_comparison_of_timelines
     private static NodeState Seen(NodeState state, uint own, uint published, string leader = "a") =>
         After.Readings(On(own, published, leader).State(_ => state));
 
-    private static Given On(uint own, uint published, string leader = "a") => Given.Replica()
-        .With(v => v with { Postgres = v.Postgres with { Sql = v.Sql()! with { Timeline = new(own) } } }) // a replica answers
-        .Store(Publishing(leader, published)).LeadBy(leader);
+    private static Given On(uint own, uint published, string leader = "a") =>
+        Given
+            .Replica()
+            .With(v => v with { Postgres = v.Postgres with { Sql = v.Sql()! with { Timeline = new(own) } } }) // a replica answers
+            .Store(Publishing(leader, published))
+            .LeadBy(leader);
 
-    private static Func<ClusterState, ClusterState> Publishing(string leader, uint timeline, string role = "primary") => cluster =>
-        cluster with { Members = [.. cluster.Members.Where(member => member.Name.Value != leader), Given.Member(leader, role) with { Timeline = new(timeline) }] };
+    private static Func<ClusterState, ClusterState> Publishing(string leader, uint timeline, string role = "primary") =>
+        cluster =>
+            cluster with
+            {
+                Members =
+                [
+                    .. cluster.Members.Where(member => member.Name.Value != leader),
+                    Given.Member(leader, role) with
+                    {
+                        Timeline = new(timeline),
+                    },
+                ],
+            };
 
     /// <summary>After a comparison that found the same history.</summary>
     private static NodeState Judged(NodeState state, uint leaderTold) => Ended(state, Facts(leaderTold));
 
-    private static NodeState Ended(NodeState state, DivergenceFacts facts) => After.Job(
-        state, HaSettings.Default, new JobSpec.Compare(new(new("a"), "postgres://10.0.0.1:5432/a")), new JobResult.Compared(facts), Given.Now);
+    private static NodeState Ended(NodeState state, DivergenceFacts facts) =>
+        After.Job(
+            state,
+            HaSettings.Default,
+            new JobSpec.Compare(new(new("a"), "postgres://10.0.0.1:5432/a")),
+            new JobResult.Compared(facts),
+            Given.Now
+        );
 
-    private static DivergenceFacts Facts(uint leaderTold) => new()
-    {
-        LeaderTimeline = new(leaderTold),
-        Local = new(new(leaderTold), Given.Here),
-        LocalInRecovery = true,
-    };
+    private static DivergenceFacts Facts(uint leaderTold) =>
+        new()
+        {
+            LeaderTimeline = new(leaderTold),
+            Local = new(new(leaderTold), Given.Here),
+            LocalInRecovery = true,
+        };
 }

@@ -14,8 +14,14 @@ public class A_fence
         var guard = new ArmedGuard();
         using var pump = new LoopContext();
 
-        pump.Run(() => new FenceLadder(new RunningPrimary(TimeProvider.System), guard, TimeProvider.System, NullLogger.Instance)
-            .RunAsync(deadline: Instant.Now(TimeProvider.System), CancellationToken.None));
+        pump.Run(() =>
+            new FenceLadder(
+                new RunningPrimary(TimeProvider.System),
+                guard,
+                TimeProvider.System,
+                NullLogger.Instance
+            ).RunAsync(deadline: Instant.Now(TimeProvider.System), CancellationToken.None)
+        );
 
         Assert.Equal([true], guard.DisarmedOnlyIfNothingRuns);
     }
@@ -42,8 +48,6 @@ public class A_fence
             return true;
         }
 
-        public void Reset()
-        {
-        }
+        public void Reset() { }
     }
 }

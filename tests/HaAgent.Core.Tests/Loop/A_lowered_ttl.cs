@@ -1,4 +1,3 @@
-
 namespace HaAgent.Core.Tests.Loop;
 
 /// <summary>A shorter ttl puts the key on another lease, which may be known to the store and not to the agent (S1, S2).</summary>
@@ -29,7 +28,10 @@ public class A_lowered_ttl
         Assert.Equal(30, node.Store.KeyTtl.TotalSeconds);
         node.Store.Weather = Weather.CutOff;
         node.Time.Run(TimeSpan.FromMinutes(3));
-        Assert.True(node.Server.EndedAt < node.Store.KeyEnds, $"ended at {node.Server.EndedAt}, its key at {node.Store.KeyEnds}");
+        Assert.True(
+            node.Server.EndedAt < node.Store.KeyEnds,
+            $"ended at {node.Server.EndedAt}, its key at {node.Store.KeyEnds}"
+        );
     }
 
     [Fact]
@@ -38,7 +40,10 @@ public class A_lowered_ttl
         using var node = new VirtualNode(Long).Started();
         node.Time.Run(TimeSpan.FromMilliseconds(1), () => node.Store.Write(Shorter)); // nothing has arrived at the store yet
         Assert.Equal(120, node.Store.KeyTtl.TotalSeconds);
-        Assert.True(node.Guard.FiresAt < node.Time.Now + TimeSpan.FromSeconds(30), $"the guard fires at {node.Guard.FiresAt}");
+        Assert.True(
+            node.Guard.FiresAt < node.Time.Now + TimeSpan.FromSeconds(30),
+            $"the guard fires at {node.Guard.FiresAt}"
+        );
     }
 
     [Fact]

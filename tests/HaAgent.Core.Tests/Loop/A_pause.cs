@@ -1,4 +1,3 @@
-
 namespace HaAgent.Core.Tests.Loop;
 
 /// <summary>The whole loop under pause, over a primary that goes on whatever becomes of its lease.</summary>

@@ -24,7 +24,11 @@ public class A_primary_without_the_store
     [InlineData(0, 2)]
     [InlineData(26, 1)]
     public void Waits_for_the_members_two_seconds_or_a_quarter_of_its_time(int renewedSecondsAgo, int waitSeconds) =>
-        Assert.Equal(waitSeconds, FailsafeView.Timeout(Given.Primary().WithLease(TimeSpan.FromSeconds(renewedSecondsAgo))).TotalSeconds, tolerance: 0.1);
+        Assert.Equal(
+            waitSeconds,
+            FailsafeView.Timeout(Given.Primary().WithLease(TimeSpan.FromSeconds(renewedSecondsAgo))).TotalSeconds,
+            tolerance: 0.1
+        );
 
     [Fact]
     public void Ends_in_time_when_one_member_is_silent()
@@ -64,7 +68,10 @@ public class A_primary_without_the_store
     public void Gets_no_right_back_that_has_ended()
     {
         var sent = Given.Now - TimeSpan.FromSeconds(1);
-        foreach (var given in (Given[])[Given.Primary().WithLease(Ttl), Given.Primary().WithAuthority(new NodeAuthority.None())])
+        foreach (
+            var given in (Given[])
+                [Given.Primary().WithLease(Ttl), Given.Primary().WithAuthority(new NodeAuthority.None())]
+        )
         {
             var before = given.Build().State.After(new ConsentAsked(sent));
             Assert.Equal(before.Leadership, before.After(new ConsentHeard(sent, Ttl, Given.Now)).Leadership);

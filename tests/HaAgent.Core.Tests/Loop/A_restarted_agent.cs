@@ -53,24 +53,26 @@ public class A_restarted_agent
     private static Instant? Run(bool isSilent, Instant? predecessor, TimeSpan retryTimeout, TimeSpan? givesUp = null)
     {
         var server = new RunningPrimary(Clock);
-        using var loop = new Agent(new AgentParts
-        {
-            Identity = new(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
-            Dcs = new StoreThatConfirmsNothing(isSilent),
-            Postgres = server,
-            Peers = new NoPeers(),
-            Guard = new GuardOfAPredecessor(predecessor),
-            Promises = new PromisesInMemory(),
-            Record = new NodeRecordInMemory(),
-            Scripts = new ScriptsThatListen(),
-            Settings = new FixedSettings(HaSettings.Default with { RetryTimeout = retryTimeout }),
-            Board = new StatusBoard(),
-            Mailbox = new Mailbox(Clock),
-            Clock = Clock,
-            Alarms = Clock,
-            Random = new Random(1),
-            Loggers = NullLoggerFactory.Instance,
-        });
+        using var loop = new Agent(
+            new AgentParts
+            {
+                Identity = new(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
+                Dcs = new StoreThatConfirmsNothing(isSilent),
+                Postgres = server,
+                Peers = new NoPeers(),
+                Guard = new GuardOfAPredecessor(predecessor),
+                Promises = new PromisesInMemory(),
+                Record = new NodeRecordInMemory(),
+                Scripts = new ScriptsThatListen(),
+                Settings = new FixedSettings(HaSettings.Default with { RetryTimeout = retryTimeout }),
+                Board = new StatusBoard(),
+                Mailbox = new Mailbox(Clock),
+                Clock = Clock,
+                Alarms = Clock,
+                Random = new Random(1),
+                Loggers = NullLoggerFactory.Instance,
+            }
+        );
         server.Changed += loop.RequestShutdown;
         using var pump = new LoopContext();
         Instant? fencedAt = null;

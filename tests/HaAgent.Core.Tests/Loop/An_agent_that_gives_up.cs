@@ -9,6 +9,10 @@ public class An_agent_that_gives_up
         node.Store.Cluster = "7710413840860529353"; // not the one of the server here
         Assert.Equal(1, node.RunToItsEnd());
         Assert.Contains("system ID mismatch", Assert.Single(node.Log.Of(1100)), StringComparison.Ordinal);
-        Assert.StartsWith("Information 2060: The agent ends with exit code 1", Assert.Single(node.Log.Of(2060)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Information 2060: The agent ends with exit code 1",
+            Assert.Single(node.Log.Of(2060)),
+            StringComparison.Ordinal
+        );
     }
 }

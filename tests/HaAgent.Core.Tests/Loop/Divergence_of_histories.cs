@@ -7,14 +7,15 @@ public class Divergence_of_histories
 {
     private static readonly HistoryLine Fork = new(new(1), new(0x100), "", null, null);
 
-    private static DivergenceFacts Facts(uint timeline, ulong lsn, bool inRecovery = true, ulong endOfCheckpoint = 0) => new()
-    {
-        LeaderTimeline = new(2),
-        LeaderHistory = [Fork],
-        Local = new(new(timeline), new(lsn)),
-        LocalInRecovery = inRecovery,
-        LocalEndOfCheckpoint = new(endOfCheckpoint),
-    };
+    private static DivergenceFacts Facts(uint timeline, ulong lsn, bool inRecovery = true, ulong endOfCheckpoint = 0) =>
+        new()
+        {
+            LeaderTimeline = new(2),
+            LeaderHistory = [Fork],
+            Local = new(new(timeline), new(lsn)),
+            LocalInRecovery = inRecovery,
+            LocalEndOfCheckpoint = new(endOfCheckpoint),
+        };
 
     [Fact]
     public void Is_none_on_the_same_timeline() => Assert.False(Divergence.Judge(Facts(2, 0x500)));
@@ -26,14 +27,18 @@ public class Divergence_of_histories
     [InlineData(0xff, false)]
     [InlineData(0x100, false)]
     [InlineData(0x101, true)]
-    public void Of_a_replica_begins_right_after_the_fork(ulong lsn, bool diverged) => Assert.Equal(diverged, Divergence.Judge(Facts(1, lsn)));
+    public void Of_a_replica_begins_right_after_the_fork(ulong lsn, bool diverged) =>
+        Assert.Equal(diverged, Divergence.Judge(Facts(1, lsn)));
 
     [Theory]
     [InlineData(0x80, 0x100, false)] // the leader went on right behind the shutdown checkpoint
     [InlineData(0x80, 0x90, false)] // an older copy of the data directory
     [InlineData(0x100, 0x120, true)]
-    public void Of_a_primary_is_judged_by_the_end_of_its_shutdown_checkpoint(ulong checkpoint, ulong end, bool diverged) =>
-        Assert.Equal(diverged, Divergence.Judge(Facts(1, checkpoint, inRecovery: false, endOfCheckpoint: end)));
+    public void Of_a_primary_is_judged_by_the_end_of_its_shutdown_checkpoint(
+        ulong checkpoint,
+        ulong end,
+        bool diverged
+    ) => Assert.Equal(diverged, Divergence.Judge(Facts(1, checkpoint, inRecovery: false, endOfCheckpoint: end)));
 
     [Fact]
     public void Of_a_primary_is_not_known_when_the_end_of_its_checkpoint_could_not_be_told() => // S6

@@ -22,8 +22,10 @@ public class FaultBarrierTests
     [InlineData(nameof(IDcs.WriteAsync), Config)]
     [InlineData(nameof(IPostgresServer.ApplyAsync), Config)]
     [InlineData(nameof(IPostgresServer.ChangeSlotsAsync), """{"slots":{"kept":{"type":"physical"}}}""")]
-    [InlineData(nameof(IPostgresServer.ChangeSlotsAsync),
-        """{"slots":{"kept":{"type":"logical","database":"postgres","plugin":"pgoutput"}}}""")]
+    [InlineData(
+        nameof(IPostgresServer.ChangeSlotsAsync),
+        """{"slots":{"kept":{"type":"logical","database":"postgres","plugin":"pgoutput"}}}"""
+    )]
     [InlineData(nameof(INodeRecordFile.SaveAsync), Config)]
     [InlineData(nameof(ISettingsSource.Accept), Config)]
     public void KeepsPrimaryAndRetries_WhenUpkeepThrows(string method, string config)
@@ -49,7 +51,13 @@ public class FaultBarrierTests
         var node = new LiveNode(new(VirtualNode.Self, "demo", "", "", null), wake);
         var background = new Background(wake, new(parts.Time, parts.Log));
         var keeper = new SyncKeeper(
-            parts.Faults.Wrap<IDcs>(parts.Store), parts.Server, node, background, parts.Time, parts.Log);
+            parts.Faults.Wrap<IDcs>(parts.Store),
+            parts.Server,
+            node,
+            background,
+            parts.Time,
+            parts.Log
+        );
         var turnedOff = Given.Primary().Synchronous(0, "b").Settings(s => s with { Sync = HaSettings.Default.Sync });
 
         parts.Time.Run(TimeSpan.FromMilliseconds(900), () => keeper.Start(turnedOff));
@@ -168,8 +176,10 @@ public class FaultBarrierTests
     }
 
     [Fact]
-    public void PassesOnException_WhenWaitingWouldKeepLockWithoutPrimary() => Assert.Throws<OverflowException>(
-        () => DecideWithBroken("Stopped server", Given.Stopped("a").WithLease(TimeSpan.Zero).LeadBy("a")));
+    public void PassesOnException_WhenWaitingWouldKeepLockWithoutPrimary() =>
+        Assert.Throws<OverflowException>(() =>
+            DecideWithBroken("Stopped server", Given.Stopped("a").WithLease(TimeSpan.Zero).LeadBy("a"))
+        );
 
     private static Ruled DecideWithBroken(string name, NodeView view)
     {

@@ -19,25 +19,32 @@ internal sealed class MembersWhoPromise(VirtualTime time) : IPeers
     /// <summary>When they were asked, and whom.</summary>
     public List<(Instant At, string Whom)> Asked { get; } = [];
 
-    public Task<ImmutableArray<PeerReading>> AskAsync(ImmutableArray<PeerAddress> peers, TimeSpan timeout, CancellationToken stop) =>
-        _inElections.AskAsync(peers, timeout, stop);
+    public Task<ImmutableArray<PeerReading>> AskAsync(
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken stop
+    ) => _inElections.AskAsync(peers, timeout, stop);
 
     public async Task<ImmutableArray<ConsentReading>> AskConsentAsync(
-        ImmutableArray<PeerAddress> peers, string question, TimeSpan timeout, CancellationToken stop)
+        ImmutableArray<PeerAddress> peers,
+        string question,
+        TimeSpan timeout,
+        CancellationToken stop
+    )
     {
         Asked.Add((time.Now, string.Join(",", peers.Select(peer => peer.Name))));
         await Task.Delay(Takes < timeout ? Takes : timeout, time, stop);
         return
         [
-            .. peers.Select(peer => Takes < timeout && Promise.TryGetValue(peer.Name.Value, out var length)
-                ? new ConsentReading(peer.Name, length, "")
-                : new ConsentReading(peer.Name, PromisedFor: null, "no answer in time")),
+            .. peers.Select(peer =>
+                Takes < timeout && Promise.TryGetValue(peer.Name.Value, out var length)
+                    ? new ConsentReading(peer.Name, length, "")
+                    : new ConsentReading(peer.Name, PromisedFor: null, "no answer in time")
+            ),
         ];
     }
 
-    public void WarmUp(ImmutableArray<PeerAddress> peers)
-    {
-    }
+    public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }
 
 /// <summary>A disk that may be full.</summary>

@@ -38,9 +38,7 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
         return Task.FromResult(Latest);
     }
 
-    public void ProbeSoon()
-    {
-    }
+    public void ProbeSoon() { }
 
     /// <summary>It takes a configuration and never says that it did.</summary>
     public bool HangsOverConfiguration { get; init; }
@@ -64,7 +62,10 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
         Task.FromResult(EndedAt is not null);
 
     public Task<bool> WaitForControlStateAsync(
-        ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop) => throw NotAsked();
+        ImmutableArray<ControlState> states,
+        Instant notAfter,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop) => throw NotAsked();
 
@@ -100,12 +101,21 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) => throw NotAsked();
 
-    public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
+    public Task<LeaderSlots> AskSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
         throw NotAsked();
 
-    public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => throw NotAsked();
 

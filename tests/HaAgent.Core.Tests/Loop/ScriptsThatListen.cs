@@ -18,9 +18,15 @@ internal sealed class ScriptsThatListen : IOperatorScripts
     }
 
     /// <summary>What becomes of a script that the loop waits for.</summary>
-    public Func<CancellationToken, Task<StepResult>> Answer { get; set; } = _ => Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+    public Func<CancellationToken, Task<StepResult>> Answer { get; set; } =
+        _ => Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 
-    public Task<StepResult> RunAsync(string name, ImmutableArray<string> command, TimeSpan limit, CancellationToken calledOff)
+    public Task<StepResult> RunAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan limit,
+        CancellationToken calledOff
+    )
     {
         Run.Add(name);
         return Answer(calledOff);

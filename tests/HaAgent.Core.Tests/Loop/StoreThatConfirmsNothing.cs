@@ -10,9 +10,10 @@ namespace HaAgent.Core.Tests.Loop;
 /// <summary>A store that is silent, or that refuses the lease although its picture shows the own name.</summary>
 internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
 {
-    public DcsReading Latest => isSilent
-        ? new DcsReading.Silent(DcsFailure.TimedOut)
-        : new DcsReading.Answered(Given.Primary().Build().Cluster!, Instant.Zero);
+    public DcsReading Latest =>
+        isSilent
+            ? new DcsReading.Silent(DcsFailure.TimedOut)
+            : new DcsReading.Answered(Given.Primary().Build().Cluster!, Instant.Zero);
 
     public event Action<DcsChange>? Changed
     {
@@ -26,9 +27,9 @@ internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
     public IReadOnlyList<string> Notices => [];
 
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
-        Task.FromResult(isSilent
-            ? LeaseAnswer.Unknown("no answer")
-            : LeaseAnswer.NotHeld("the key hangs on another lease"));
+        Task.FromResult(
+            isSilent ? LeaseAnswer.Unknown("no answer") : LeaseAnswer.NotHeld("the key hangs on another lease")
+        );
 
     public Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop) => Task.FromResult(Latest);
 
@@ -51,21 +52,33 @@ internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
         Written();
 
     public Task<WriteOutcome> WriteAsync(
-        DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop)
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         WrittenOver.Add(expected);
         return Written();
     }
 
     public Task<WriteOutcome> DeleteAsync(
-        DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop) => Written();
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => Written();
 
-    public Task<WriteOutcome> WriteWhileLeadingAsync(DcsRecord record, string? value, DcsVersion expected, Instant notAfter, CancellationToken stop) =>
-        Task.FromResult(isSilent ? WriteOutcome.Unknown : WriteOutcome.Refused);
+    public Task<WriteOutcome> WriteWhileLeadingAsync(
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => Task.FromResult(isSilent ? WriteOutcome.Unknown : WriteOutcome.Refused);
 
-    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
-    {
-    }
+    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) { }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
@@ -76,18 +89,31 @@ internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
 internal sealed class NoPeers : IPeers
 {
     public Task<ImmutableArray<PeerReading>> AskAsync(
-        ImmutableArray<PeerAddress> peers, TimeSpan timeout, CancellationToken stop) =>
-        Task.FromResult(peers
-            .Select(peer => new PeerReading(peer.Name, Instant.Zero, new PeerAnswer.Unreachable(PeerSilence.Refused)))
-            .ToImmutableArray());
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken stop
+    ) =>
+        Task.FromResult(
+            peers
+                .Select(peer => new PeerReading(
+                    peer.Name,
+                    Instant.Zero,
+                    new PeerAnswer.Unreachable(PeerSilence.Refused)
+                ))
+                .ToImmutableArray()
+        );
 
     public Task<ImmutableArray<ConsentReading>> AskConsentAsync(
-        ImmutableArray<PeerAddress> peers, string question, TimeSpan timeout, CancellationToken stop) =>
-        Task.FromResult(peers.Select(peer => new ConsentReading(peer.Name, PromisedFor: null, "nobody is there")).ToImmutableArray());
+        ImmutableArray<PeerAddress> peers,
+        string question,
+        TimeSpan timeout,
+        CancellationToken stop
+    ) =>
+        Task.FromResult(
+            peers.Select(peer => new ConsentReading(peer.Name, PromisedFor: null, "nobody is there")).ToImmutableArray()
+        );
 
-    public void WarmUp(ImmutableArray<PeerAddress> peers)
-    {
-    }
+    public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }
 
 /// <summary>A guard to which a predecessor left a deadline; it never fires.</summary>
@@ -107,9 +133,7 @@ internal sealed class GuardOfAPredecessor(Instant? deadline) : ILeaseGuard
 
     public bool TryDisarm(bool onlyIfNothingRuns) => true;
 
-    public void Reset()
-    {
-    }
+    public void Reset() { }
 }
 
 internal sealed class FixedSettings(HaSettings settings) : ISettingsSource
@@ -118,11 +142,7 @@ internal sealed class FixedSettings(HaSettings settings) : ISettingsSource
 
     public string DynamicJson => "{}";
 
-    public void Accept(ConfigDocument document)
-    {
-    }
+    public void Accept(ConfigDocument document) { }
 
-    public void ReloadLocal()
-    {
-    }
+    public void ReloadLocal() { }
 }

@@ -6,7 +6,8 @@ namespace HaAgent.Core.Tests.Loop;
 
 public class The_events_of_a_node
 {
-    public static TheoryData<Type> All => [.. typeof(NodeEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(NodeEvent)))];
+    public static TheoryData<Type> All =>
+        [.. typeof(NodeEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(NodeEvent)))];
 
     /// <summary>One that nobody knew would end the agent of a primary.</summary>
     [Theory]

@@ -6,8 +6,9 @@ namespace HaAgent.Core.Tests.Loop;
 
 public class The_lateness_of_renewals
 {
-    private static readonly NodeAuthority Lease =
-        new NodeAuthority.Lease(LeaseTimes.From(Given.Now - TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(30)));
+    private static readonly NodeAuthority Lease = new NodeAuthority.Lease(
+        LeaseTimes.From(Given.Now - TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(30))
+    );
 
     private readonly StallMeter _meter = new(NullLogger.Instance);
 
@@ -17,7 +18,8 @@ public class The_lateness_of_renewals
         Send(0, 1, 1.0001, 1000, 1000.0001, 5001);
         Assert.Equal(
             [2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5],
-            Enumerable.Range(0, DelayHistogram.Bounds.Length).Select(_meter.Delays.CountUpTo));
+            Enumerable.Range(0, DelayHistogram.Bounds.Length).Select(_meter.Delays.CountUpTo)
+        );
         Assert.Equal(6, _meter.Delays.Count);
         Assert.Equal(TimeSpan.FromMilliseconds(5001), _meter.Delays.Worst);
         Assert.Equal(TimeSpan.FromMilliseconds(7003.0002), _meter.Delays.Sum);
@@ -56,6 +58,6 @@ public class The_lateness_of_renewals
         Assert.Equal((1, TimeSpan.FromMilliseconds(1)), (read.Count, read.Worst));
     }
 
-    private void Send(params double[] milliseconds) => Array.ForEach(
-        milliseconds, late => _meter.Sent(Given.Now, Given.Now + TimeSpan.FromMilliseconds(late), Lease));
+    private void Send(params double[] milliseconds) =>
+        Array.ForEach(milliseconds, late => _meter.Sent(Given.Now, Given.Now + TimeSpan.FromMilliseconds(late), Lease));
 }

@@ -11,7 +11,12 @@ namespace HaAgent.Core.Tests.Loop;
 public class The_phases_of_a_hand_over
 {
     private static readonly Decision Wait = new Decision.Wait(new(ReasonId.Steady));
-    private static readonly JobSpec Stop = new JobSpec.StopForHandOver(new("b"), ForShutdown: false, Manual: false, DcsVersion.Absent);
+    private static readonly JobSpec Stop = new JobSpec.StopForHandOver(
+        new("b"),
+        ForShutdown: false,
+        Manual: false,
+        DcsVersion.Absent
+    );
 
     private readonly HandOverMeter _meter = new();
 
@@ -32,7 +37,11 @@ public class The_phases_of_a_hand_over
     public void Are_elect_acquire_and_promote_on_the_new_one()
     {
         Look(20, Given.Replica().Loss(), new Decision.RaceForLease(new(ReasonId.RequestedCandidate)));
-        Look(25, Given.Replica().Loss(), new Decision.StartJob(new JobSpec.Promote(default, Instant.Never), new(ReasonId.PromoteWonTheLease)));
+        Look(
+            25,
+            Given.Replica().Loss(),
+            new Decision.StartJob(new JobSpec.Promote(default, Instant.Never), new(ReasonId.PromoteWonTheLease))
+        );
         Look(30, Given.Replica().LeadBy("b"), Wait);
         Look(95, Given.Primary("b"), Wait);
         Assert.Equal([(HandOverPhase.Elect, 20), (HandOverPhase.Acquire, 5), (HandOverPhase.Promote, 70)], Last);
@@ -44,16 +53,36 @@ public class The_phases_of_a_hand_over
         Are_elect_acquire_and_promote_on_the_new_one();
         Look(200, Given.Replica().Loss(), new Decision.RaceForLease(new(ReasonId.Healthiest)));
         Look(210, Given.Replica().LeadBy("c"), Wait);
-        Look(220, Given.Replica().LeadBy("c"), new Decision.StartJob(new JobSpec.Promote(default, Instant.Never), new(ReasonId.PromoteWonTheLease)));
+        Look(
+            220,
+            Given.Replica().LeadBy("c"),
+            new Decision.StartJob(new JobSpec.Promote(default, Instant.Never), new(ReasonId.PromoteWonTheLease))
+        );
         Assert.Equal(70, Last[^1].Milliseconds);
     }
 
-    private ImmutableArray<(HandOverPhase Phase, int Milliseconds)> Last => [.. _meter.Last.Select(phase => (phase.Phase, (int)phase.Took.TotalMilliseconds))];
+    private ImmutableArray<(HandOverPhase Phase, int Milliseconds)> Last =>
+        [.. _meter.Last.Select(phase => (phase.Phase, (int)phase.Took.TotalMilliseconds))];
 
-    private static Given Down(int at) => Given.Stopped("a").State(s => s.With(new()
-    {
-        Operation = Given.Down(new("b"), Given.Here, new(1), After(at), released: false, forShutdown: false, []),
-    }));
+    private static Given Down(int at) =>
+        Given
+            .Stopped("a")
+            .State(s =>
+                s.With(
+                    new()
+                    {
+                        Operation = Given.Down(
+                            new("b"),
+                            Given.Here,
+                            new(1),
+                            After(at),
+                            released: false,
+                            forShutdown: false,
+                            []
+                        ),
+                    }
+                )
+            );
 
     private static Instant After(int milliseconds) => Given.Now + TimeSpan.FromMilliseconds(milliseconds);
 

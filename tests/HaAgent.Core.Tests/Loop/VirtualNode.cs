@@ -28,24 +28,26 @@ internal sealed class VirtualNode : IDisposable
         Members = new(Time);
         Mailbox = new(Time);
         Store.Configure(Settings.Current.Ttl, Settings.Current.LoopWait, Settings.Current.RetryTimeout);
-        _loop = new(new AgentParts
-        {
-            Identity = new(Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
-            Dcs = Faults.Wrap<IDcs>(Store),
-            Postgres = Faults.Wrap<IPostgresServer>(Server),
-            Peers = Faults.Wrap<IPeers>(Members),
-            Guard = Guard,
-            Promises = Promises,
-            Record = Faults.Wrap<INodeRecordFile>(new NodeRecordInMemory()),
-            Scripts = Faults.Wrap<IOperatorScripts>(Scripts),
-            Settings = Faults.Wrap<ISettingsSource>(Settings),
-            Board = Board,
-            Mailbox = Mailbox,
-            Clock = Time,
-            Alarms = Time,
-            Random = new Random(1),
-            Loggers = Log,
-        });
+        _loop = new(
+            new AgentParts
+            {
+                Identity = new(Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
+                Dcs = Faults.Wrap<IDcs>(Store),
+                Postgres = Faults.Wrap<IPostgresServer>(Server),
+                Peers = Faults.Wrap<IPeers>(Members),
+                Guard = Guard,
+                Promises = Promises,
+                Record = Faults.Wrap<INodeRecordFile>(new NodeRecordInMemory()),
+                Scripts = Faults.Wrap<IOperatorScripts>(Scripts),
+                Settings = Faults.Wrap<ISettingsSource>(Settings),
+                Board = Board,
+                Mailbox = Mailbox,
+                Clock = Time,
+                Alarms = Time,
+                Random = new Random(1),
+                Loggers = Log,
+            }
+        );
     }
 
     public static NodeName Self { get; } = new("a");
@@ -112,12 +114,14 @@ internal sealed class SettingsInTheStore(string config) : ISettingsSource
         Current = Read(document.Json);
     }
 
-    public void ReloadLocal()
-    {
-    }
+    public void ReloadLocal() { }
 
-    private static HaSettings Read(string config) => Assert.IsType<HaSettingsReading.Accepted>(
-        HaSettingsReader.Read(JsonNode.Parse(config)!.AsObject(), new(null, null, HasBootstrap: false))).Settings;
+    private static HaSettings Read(string config) =>
+        Assert
+            .IsType<HaSettingsReading.Accepted>(
+                HaSettingsReader.Read(JsonNode.Parse(config)!.AsObject(), new(null, null, HasBootstrap: false))
+            )
+            .Settings;
 }
 
 /// <summary>A guard that is asked what it was last told.</summary>
@@ -148,9 +152,7 @@ internal sealed class GuardThatRemembers(Instant? predecessor) : ILeaseGuard
         return true;
     }
 
-    public void Reset()
-    {
-    }
+    public void Reset() { }
 }
 
 /// <summary>What the operator reads, in order: <c>Warning 1009: text</c>.</summary>
@@ -158,13 +160,12 @@ internal sealed class LinesOfTheLog : ILoggerFactory, ILogger
 {
     private readonly List<string> _lines = [];
 
-    public IReadOnlyList<string> Of(int eventId) => [.. _lines.Where(line => line.Contains($" {eventId}: ", StringComparison.Ordinal))];
+    public IReadOnlyList<string> Of(int eventId) =>
+        [.. _lines.Where(line => line.Contains($" {eventId}: ", StringComparison.Ordinal))];
 
     public ILogger CreateLogger(string categoryName) => this;
 
-    public void AddProvider(ILoggerProvider provider)
-    {
-    }
+    public void AddProvider(ILoggerProvider provider) { }
 
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
@@ -172,10 +173,12 @@ internal sealed class LinesOfTheLog : ILoggerFactory, ILogger
     public bool IsEnabled(LogLevel logLevel) => true;
 
     public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        _lines.Add($"{logLevel} {eventId.Id}: {formatter(state, exception)}");
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    ) => _lines.Add($"{logLevel} {eventId.Id}: {formatter(state, exception)}");
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 }

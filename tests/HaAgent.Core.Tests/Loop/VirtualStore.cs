@@ -51,7 +51,10 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
 
     public IReadOnlyList<string> Notices => [];
 
-    public DcsReading Latest => Weather == Weather.CutOff ? new DcsReading.Silent(DcsFailure.TimedOut) : new DcsReading.Answered(Picture(), time.Now);
+    public DcsReading Latest =>
+        Weather == Weather.CutOff
+            ? new DcsReading.Silent(DcsFailure.TimedOut)
+            : new DcsReading.Answered(Picture(), time.Now);
 
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) => _ttl = ttl;
 
@@ -83,54 +86,93 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
         Changed?.Invoke(DcsChange.Leader);
     }
 
-    public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) => AskAsync(
-        () => HolderNow() == self ? Hang() : LeaseAnswer.NotHeld("held by another, or by nobody"), notAfter, LeaseAnswer.Unknown("no answer"));
+    public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
+        AskAsync(
+            () => HolderNow() == self ? Hang() : LeaseAnswer.NotHeld("held by another, or by nobody"),
+            notAfter,
+            LeaseAnswer.Unknown("no answer")
+        );
 
-    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) => AskAsync(
-        () => HolderNow().IsNobody ? Hang() : LeaseAnswer.NotHeld("held by another"), notAfter, LeaseAnswer.Unknown("no answer"));
+    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) =>
+        AskAsync(
+            () => HolderNow().IsNobody ? Hang() : LeaseAnswer.NotHeld("held by another"),
+            notAfter,
+            LeaseAnswer.Unknown("no answer")
+        );
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) =>
         AskAsync(Hang, notAfter, LeaseAnswer.Unknown("no answer"));
 
-    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) => AskAsync(
-        () => (Picture().Leader?.Version ?? DcsVersion.Absent) == over ? Hang() : LeaseAnswer.NotHeld("it changed"),
-        notAfter,
-        LeaseAnswer.Unknown("no answer"));
+    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
+        AskAsync(
+            () => (Picture().Leader?.Version ?? DcsVersion.Absent) == over ? Hang() : LeaseAnswer.NotHeld("it changed"),
+            notAfter,
+            LeaseAnswer.Unknown("no answer")
+        );
 
-    public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => WriteAsync(() => _key = null, notAfter);
+    public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) =>
+        WriteAsync(() => _key = null, notAfter);
 
-    public Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop) => WriteAsync(
-        () =>
-        {
-            Own = JsonNode.Parse(json)!.AsObject();
-            var member = Given.Member(self.Value, (string)Own["role"]!) with { CanKeepShortTimes = true };
-            _members[self.Value] = (member, Lease().Id);
-        },
-        notAfter);
+    public Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop) =>
+        WriteAsync(
+            () =>
+            {
+                Own = JsonNode.Parse(json)!.AsObject();
+                var member = Given.Member(self.Value, (string)Own["role"]!) with { CanKeepShortTimes = true };
+                _members[self.Value] = (member, Lease().Id);
+            },
+            notAfter
+        );
 
-    public Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop) => WriteAsync(() => Lease(), notAfter);
+    public Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop) =>
+        WriteAsync(() => Lease(), notAfter);
 
     public Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop) => Task.FromResult(Latest);
 
     public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) => Task.FromResult(Latest);
 
-    public Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop) => WriteAsync(() => { }, notAfter);
-
-    public Task<WriteOutcome> WriteAsync(DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
+    public Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop) =>
         WriteAsync(() => { }, notAfter);
 
-    public Task<WriteOutcome> DeleteAsync(DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
-        WriteAsync(() => { }, notAfter);
+    public Task<WriteOutcome> WriteAsync(
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => WriteAsync(() => { }, notAfter);
 
-    public Task<WriteOutcome> WriteWhileLeadingAsync(DcsRecord record, string? value, DcsVersion expected, Instant notAfter, CancellationToken stop) => WriteAsync(
-        () =>
-        {
-            if (record == DcsRecord.Failsafe)
+    public Task<WriteOutcome> DeleteAsync(
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => WriteAsync(() => { }, notAfter);
+
+    public Task<WriteOutcome> WriteWhileLeadingAsync(
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) =>
+        WriteAsync(
+            () =>
             {
-                Failsafe = JsonNode.Parse(value!)!.AsObject().ToImmutableSortedDictionary(member => member.Key, member => (string)member.Value!, StringComparer.Ordinal);
-            }
-        },
-        notAfter);
+                if (record == DcsRecord.Failsafe)
+                {
+                    Failsafe = JsonNode
+                        .Parse(value!)!
+                        .AsObject()
+                        .ToImmutableSortedDictionary(
+                            member => member.Key,
+                            member => (string)member.Value!,
+                            StringComparer.Ordinal
+                        );
+                }
+            },
+            notAfter
+        );
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
@@ -163,14 +205,16 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
         return await AnswerAsync(() => effect() with { SentAt = sent }, notAfter, lost);
     }
 
-    private Task<WriteOutcome> WriteAsync(Action effect, Instant notAfter) => AnswerAsync(
-        () =>
-        {
-            effect();
-            return WriteOutcome.Written;
-        },
-        notAfter,
-        WriteOutcome.Unknown);
+    private Task<WriteOutcome> WriteAsync(Action effect, Instant notAfter) =>
+        AnswerAsync(
+            () =>
+            {
+                effect();
+                return WriteOutcome.Written;
+            },
+            notAfter,
+            WriteOutcome.Unknown
+        );
 
     private async Task<T> AnswerAsync<T>(Func<T> effect, Instant notAfter, T lost)
     {
@@ -193,16 +237,21 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
         return lost;
     }
 
-    private ClusterState Picture() => new()
-    {
-        Initialize = Cluster,
-        Config = Config,
-        History = [],
-        Failsafe = Failsafe,
-        Leader = HolderNow() is { IsNobody: false } holder ? new(holder, new(_key!.Value.Lease), _key.Value.Lease, _key.Value.Lease) : null,
-        Members =
-        [
-            .. _members.Values.Where(m => m.Lease == 0 || _ends[m.Lease] > time.Now).Select(m => m.Member with { LeaseId = m.Lease }),
-        ],
-    };
+    private ClusterState Picture() =>
+        new()
+        {
+            Initialize = Cluster,
+            Config = Config,
+            History = [],
+            Failsafe = Failsafe,
+            Leader = HolderNow() is { IsNobody: false } holder
+                ? new(holder, new(_key!.Value.Lease), _key.Value.Lease, _key.Value.Lease)
+                : null,
+            Members =
+            [
+                .. _members
+                    .Values.Where(m => m.Lease == 0 || _ends[m.Lease] > time.Now)
+                    .Select(m => m.Member with { LeaseId = m.Lease }),
+            ],
+        };
 }

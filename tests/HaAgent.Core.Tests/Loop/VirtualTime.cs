@@ -97,7 +97,10 @@ internal sealed class VirtualTime : TimeProvider, IDisposable
 
         private void Set(TimeSpan due)
         {
-            _due = due < TimeSpan.Zero || (due == TimeSpan.Zero && _due != long.MaxValue) ? long.MaxValue : time._ticks + due.Ticks;
+            _due =
+                due < TimeSpan.Zero || (due == TimeSpan.Zero && _due != long.MaxValue)
+                    ? long.MaxValue
+                    : time._ticks + due.Ticks;
             if (_due != long.MaxValue)
             {
                 time._set.Enqueue(this, (_due, time._order++));

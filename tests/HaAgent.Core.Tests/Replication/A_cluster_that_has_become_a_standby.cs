@@ -9,7 +9,12 @@ public class A_cluster_that_has_become_a_standby
     [Fact]
     public void Is_led_by_a_synchronous_standby_until_a_leader_has_ended_the_promise()
     {
-        var view = Given.Replica("c").NobodyLeads().Synchronous(0, "b").OfStandbyCluster().Settings(s => s with { Sync = Core.Settings.SyncSettings.Off });
+        var view = Given
+            .Replica("c")
+            .NobodyLeads()
+            .Synchronous(0, "b")
+            .OfStandbyCluster()
+            .Settings(s => s with { Sync = Core.Settings.SyncSettings.Off });
         Assert.True(SyncElection.MayLackCommits(view));
         Assert.False(SyncElection.MayLackCommits(view.Store(c => c with { Sync = Core.Cluster.SyncState.Off })));
     }
@@ -18,7 +23,10 @@ public class A_cluster_that_has_become_a_standby
     [Fact]
     public void Is_led_by_a_member_that_has_less_than_its_last_leader_had()
     {
-        var view = Given.Replica().NobodyLeads().Store(c => c with { Status = c.Status with { Optime = new(ulong.MaxValue / 2) } });
+        var view = Given
+            .Replica()
+            .NobodyLeads()
+            .Store(c => c with { Status = c.Status with { Optime = new(ulong.MaxValue / 2) } });
         Assert.Equal(ReasonId.LagTooLarge, WhyNotLead.Unasked(view)?.Id);
         Assert.Null(WhyNotLead.Unasked(view.OfStandbyCluster()));
     }
@@ -29,8 +37,14 @@ public class A_cluster_that_has_become_a_standby
         var first = After.Readings(Given.Replica().OfStandbyCluster());
         Assert.Equal(RewindState.CheckDue, first.Lineage.State);
         var left = first.With(new() { Rewind = RewindState.Needed });
-        Assert.Equal(RewindState.Needed, After.Readings(Given.Replica().OfStandbyCluster().State(_ => left)).Lineage.State);
-        Assert.Equal(RewindState.CheckDue, After.Readings(Given.Replica().OfStandbyCluster("10.8.8.8:5432").State(_ => left)).Lineage.State);
+        Assert.Equal(
+            RewindState.Needed,
+            After.Readings(Given.Replica().OfStandbyCluster().State(_ => left)).Lineage.State
+        );
+        Assert.Equal(
+            RewindState.CheckDue,
+            After.Readings(Given.Replica().OfStandbyCluster("10.8.8.8:5432").State(_ => left)).Lineage.State
+        );
         Assert.Equal(RewindState.CheckDue, After.Readings(Given.Replica().State(_ => left)).Lineage.State);
     }
 
@@ -44,7 +58,11 @@ public class A_cluster_that_has_become_a_standby
         Assert.Equal("10.9.9.9:5432", free.FormerRemote?.Name.ToString());
         Assert.Equal(free.FormerRemote, After.Readings(Leader().State(_ => free)).FormerRemote);
 
-        Assert.Null(After.Job(free, new JobSpec.ReceiveRest(free.FormerRemote!), new JobResult.Failed("nothing arrives")).FormerRemote);
+        Assert.Null(
+            After
+                .Job(free, new JobSpec.ReceiveRest(free.FormerRemote!), new JobResult.Failed("nothing arrives"))
+                .FormerRemote
+        );
         Assert.Null(After.Readings(Given.Replica().State(_ => free)).FormerRemote); // another is the primary
     }
 
@@ -54,7 +72,9 @@ public class A_cluster_that_has_become_a_standby
         var followed = After.Readings(Leader().OfStandbyCluster());
         var free = After.Readings(Leader().NotAnswering().State(_ => followed));
         Assert.NotNull(free.FormerRemote);
-        Assert.NotNull(After.Job(free, new JobSpec.ReceiveRest(free.FormerRemote), new JobResult.Cancelled()).FormerRemote);
+        Assert.NotNull(
+            After.Job(free, new JobSpec.ReceiveRest(free.FormerRemote), new JobResult.Cancelled()).FormerRemote
+        );
         Assert.NotNull(After.Readings(Given.Replica().LeadBy("c").State(_ => free)).FormerRemote); // c may be lost before its promotion
     }
 
@@ -65,9 +85,26 @@ public class A_cluster_that_has_become_a_standby
         var left = After.Readings(Given.Replica().OfStandbyCluster()).With(new() { Rewind = RewindState.Needed });
         Assert.Equal((RewindState.Needed, RewindState.CheckDue), (Later(arrived: 0), Later(arrived: 100)));
 
-        RewindState Later(ulong arrived) => After.Readings(Given.Replica().OfStandbyCluster()
-            .With(v => v with { At = v.At + v.Settings.LoopWait }).Running(inRecovery: true, Given.Here.Value + arrived)
-            .With(v => v with { State = left, Postgres = v.Postgres with { Sql = v.Sql()! with { AskedAt = v.At, ReplicationState = "streaming" } } })).Lineage.State;
+        RewindState Later(ulong arrived) =>
+            After
+                .Readings(
+                    Given
+                        .Replica()
+                        .OfStandbyCluster()
+                        .With(v => v with { At = v.At + v.Settings.LoopWait })
+                        .Running(inRecovery: true, Given.Here.Value + arrived)
+                        .With(v =>
+                            v with
+                            {
+                                State = left,
+                                Postgres = v.Postgres with
+                                {
+                                    Sql = v.Sql()! with { AskedAt = v.At, ReplicationState = "streaming" },
+                                },
+                            }
+                        )
+                )
+                .Lineage.State;
     }
 
     private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).LeadBy("a");

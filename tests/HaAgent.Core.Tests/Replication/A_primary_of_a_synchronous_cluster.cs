@@ -37,7 +37,14 @@ public class A_primary_of_a_synchronous_cluster
     public void Waits_until_the_checkpointer_has_read_the_first_names()
     {
         var node = SynchronousNode.In(SyncMode.On).Stored(1, "a");
-        node.Happens(new JobEnded(new JobSpec.StartPrimary(Instant.Never, TimeSpan.Zero, ""), new JobResult.Started(StartOutcome.Running, ""), HaSettings.Default, node.Now));
+        node.Happens(
+            new JobEnded(
+                new JobSpec.StartPrimary(Instant.Never, TimeSpan.Zero, ""),
+                new JobResult.Started(StartOutcome.Running, ""),
+                HaSettings.Default,
+                node.Now
+            )
+        );
         Assert.Equal("names 'b'", node.Sees("", ("b", 0)));
         for (var i = 0; i < 5; i++)
         {
@@ -79,7 +86,10 @@ public class A_primary_of_a_synchronous_cluster
     [Fact]
     public void Waits_for_its_standbys_after_a_promotion()
     {
-        var node = new SynchronousNode(new(SyncMode.Quorum, IsStrict: false, NodeCount: 1, MaximumLag: null), isPrimary: false).Stored(1, "c", 1, "a", "b");
+        var node = new SynchronousNode(
+            new(SyncMode.Quorum, IsStrict: false, NodeCount: 1, MaximumLag: null),
+            isPrimary: false
+        ).Stored(1, "c", 1, "a", "b");
         node.BecomesPrimary();
         node.Sees("ANY 1 (b,c)");
         Assert.Equal("/sync 1 of [b,c]", node.Sees("ANY 1 (b,c)"));
@@ -147,7 +157,10 @@ public class A_primary_of_a_synchronous_cluster
     [Fact]
     public void Needs_a_standby_that_has_read_some_name_long_before_its_promotion()
     {
-        var standby = new SynchronousNode(new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null), isPrimary: false);
+        var standby = new SynchronousNode(
+            new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null),
+            isPrimary: false
+        );
         Assert.Equal($"names '{SyncNames.Placeholder}'", standby.Sees(""));
         Assert.Equal("nothing", standby.Sees(SyncNames.Placeholder));
     }

@@ -15,10 +15,27 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
 
     /// <param name="Holders">Of the others, who has the commit that is followed.</param>
     /// <param name="IsOlder">That commit was made before the present commit rule was in force.</param>
-    private readonly record struct State(bool IsOurs, ElectionRule Election, CommitRule Commit, MemberSet Ready, MemberSet Holders, bool IsOlder)
+    private readonly record struct State(
+        bool IsOurs,
+        ElectionRule Election,
+        CommitRule Commit,
+        MemberSet Ready,
+        MemberSet Holders,
+        bool IsOlder
+    )
     {
-        public int Packed => (int)((uint)Election.Voters.Bits | ((uint)Election.Quorum << 4) | ((uint)Commit.Standbys.Bits << 7) | ((uint)Commit.Confirmations << 11)
-            | ((uint)Ready.Bits << 14) | ((uint)Holders.Bits << 18) | (Commit.IsQuorum ? 1u << 22 : 0) | (IsOurs ? 1u << 23 : 0) | (IsOlder ? 1u << 24 : 0));
+        public int Packed =>
+            (int)(
+                (uint)Election.Voters.Bits
+                | ((uint)Election.Quorum << 4)
+                | ((uint)Commit.Standbys.Bits << 7)
+                | ((uint)Commit.Confirmations << 11)
+                | ((uint)Ready.Bits << 14)
+                | ((uint)Holders.Bits << 18)
+                | (Commit.IsQuorum ? 1u << 22 : 0)
+                | (IsOurs ? 1u << 23 : 0)
+                | (IsOlder ? 1u << 24 : 0)
+            );
     }
 
     private readonly record struct Wish(MemberSet Active, int Wanted, bool EachConfirms, bool IsStrict);
@@ -61,7 +78,10 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
             count++;
             var (voters, quorum) = (state.Election.Voters, state.Election.Quorum);
             Assert.True(quorum >= 0 && (quorum < voters.Count || voters.IsEmpty), $"nobody can be elected: {state}");
-            Assert.True((voters - state.Holders).Count <= quorum || voters.IsEmpty, $"{quorum + 1} voters without the commit can elect: {state}");
+            Assert.True(
+                (voters - state.Holders).Count <= quorum || voters.IsEmpty,
+                $"{quorum + 1} voters without the commit can elect: {state}"
+            );
             open.Push(state);
         }
     }
@@ -86,21 +106,28 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
         }
 
         Assert.All(starts, start => Assert.All(wishes, wish =>
-        {
-            var state = new State(start.Item1, start.Item2, start.Item3, start.Item3.Standbys, default, IsOlder: true);
-            for (var steps = 0; Step(state, wish) is { } next; steps++)
             {
-                Assert.True(steps < MostSteps, $"from {start} to {wish}: {state}");
-                state = next with { Ready = next.Commit.Standbys };
-            }
+                var state = new State(
+                    start.Item1,
+                    start.Item2,
+                    start.Item3,
+                    start.Item3.Standbys,
+                    default,
+                    IsOlder: true
+                );
+                for (var steps = 0; Step(state, wish) is { } next; steps++)
+                {
+                    Assert.True(steps < MostSteps, $"from {start} to {wish}: {state}");
+                    state = next with { Ready = next.Commit.Standbys };
+                }
 
-            if (!(wish.Active.IsEmpty && wish.IsStrict))
-            {
-                var needed = wish.EachConfirms ? wish.Active.Count : Math.Min(wish.Wanted, wish.Active.Count);
-                Assert.Equal((wish.Active, needed), (state.Commit.Standbys, state.Commit.Confirmations));
-                Assert.Equal(new(wish.Active, wish.Active.Count - needed), state.Election);
-            }
-        }));
+                if (!(wish.Active.IsEmpty && wish.IsStrict))
+                {
+                    var needed = wish.EachConfirms ? wish.Active.Count : Math.Min(wish.Wanted, wish.Active.Count);
+                    Assert.Equal((wish.Active, needed), (state.Commit.Standbys, state.Commit.Confirmations));
+                    Assert.Equal(new(wish.Active, wish.Active.Count - needed), state.Election);
+                }
+            }));
     }
 
     private static IEnumerable<Wish> Wishes(int others) =>
@@ -120,18 +147,29 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
         {
             if ((set & ~standbys.Bits) == 0 && BitOperations.PopCount(set) == needed)
             {
-                yield return state with { Holders = new(set), IsOlder = false };
+                yield return state with
+                {
+                    Holders = new(set),
+                    IsOlder = false,
+                };
             }
         }
 
         for (var member = 0; member < others; member++)
         {
             var one = new MemberSet(1UL << member);
-            yield return state with { Holders = state.Holders | one };
+            yield return state with
+            {
+                Holders = state.Holders | one,
+            };
             if (!(standbys & one).IsEmpty)
             {
                 // It has passed the moment at which the present rule came into force, and so everything before.
-                yield return state with { Ready = state.Ready | one, Holders = state.IsOlder ? state.Holders | one : state.Holders };
+                yield return state with
+                {
+                    Ready = state.Ready | one,
+                    Holders = state.IsOlder ? state.Holders | one : state.Holders,
+                };
             }
 
             if (!(state.Holders & one).IsEmpty && !state.Election.Voters.IsEmpty)
@@ -156,18 +194,36 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
     /// <summary>A client is told of a commit while some processes of the server have read the new names, and others have not.</summary>
     private static IEnumerable<State> CommitsDuring(State before, State after, int others)
     {
-        var (standbys, needed) = (before.Commit.Standbys | after.Commit.Standbys, Math.Min(before.Commit.Confirmations, after.Commit.Confirmations));
+        var (standbys, needed) = (
+            before.Commit.Standbys | after.Commit.Standbys,
+            Math.Min(before.Commit.Confirmations, after.Commit.Confirmations)
+        );
         for (var set = 0UL; before.Commit != after.Commit && set < 1UL << others; set++)
         {
             if ((set & ~standbys.Bits) == 0 && BitOperations.PopCount(set) == needed)
             {
-                yield return after with { Holders = new(set), IsOlder = true };
+                yield return after with
+                {
+                    Holders = new(set),
+                    IsOlder = true,
+                };
             }
         }
     }
 
     private static State? Step(State state, Wish wish) =>
-        SyncPlan.Next(new(state.IsOurs, state.Election, state.Commit, wish.Active, state.Ready, wish.Wanted, wish.EachConfirms, wish.IsStrict)) switch
+        SyncPlan.Next(
+            new(
+                state.IsOurs,
+                state.Election,
+                state.Commit,
+                wish.Active,
+                state.Ready,
+                wish.Wanted,
+                wish.EachConfirms,
+                wish.IsStrict
+            )
+        ) switch
         {
             SyncStep.WriteElection write => state with { IsOurs = true, Election = write.To },
             SyncStep.SetCommit set => state with { Commit = set.To, Ready = default, IsOlder = true },
@@ -178,6 +234,13 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
     private static State Elected(State state, MemberSet winner)
     {
         var election = new ElectionRule(state.Election.Voters | winner, state.Election.Quorum);
-        return new(IsOurs: false, election, SyncPlan.Under(election, isQuorum: true), Ready: default, state.Holders | winner, IsOlder: true);
+        return new(
+            IsOurs: false,
+            election,
+            SyncPlan.Under(election, isQuorum: true),
+            Ready: default,
+            state.Holders | winner,
+            IsOlder: true
+        );
     }
 }

@@ -50,8 +50,7 @@ public class Names_of_synchronous_standbys
     [InlineData("2 ()")]
     [InlineData("a,")]
     [InlineData("\"a")]
-    public void Are_off_where_PostgreSQL_would_not_take_them(string text) =>
-        Assert.Null(SyncNames.Parse(text));
+    public void Are_off_where_PostgreSQL_would_not_take_them(string text) => Assert.Null(SyncNames.Parse(text));
 
     [Theory]
     [InlineData(0, "", false, false, "")]
@@ -63,10 +62,25 @@ public class Names_of_synchronous_standbys
     [InlineData(2, "b|a", false, true, "2 (a,b)")]
     [InlineData(1, "a", true, false, "ANY 1 (a)")]
     [InlineData(1, "b|B|a", true, false, "ANY 1 (B,a,b)")]
-    [InlineData(1, "node-1|First|any|1a|a$|x\"y", true, false, "ANY 1 (\"1a\",\"First\",a$,\"any\",\"node-1\",\"x\"\"y\")")]
-    public void Are_written_as_Patroni_writes_them(int needed, string names, bool isQuorum, bool isStrict, string expected)
+    [InlineData(
+        1,
+        "node-1|First|any|1a|a$|x\"y",
+        true,
+        false,
+        "ANY 1 (\"1a\",\"First\",a$,\"any\",\"node-1\",\"x\"\"y\")"
+    )]
+    public void Are_written_as_Patroni_writes_them(
+        int needed,
+        string names,
+        bool isQuorum,
+        bool isStrict,
+        string expected
+    )
     {
-        var written = SyncNames.Write(new(needed, [.. names.Split('|', StringSplitOptions.RemoveEmptyEntries)], isQuorum), isStrict);
+        var written = SyncNames.Write(
+            new(needed, [.. names.Split('|', StringSplitOptions.RemoveEmptyEntries)], isQuorum),
+            isStrict
+        );
         Assert.Equal(expected, written);
         Assert.NotNull(SyncNames.Parse(written));
     }

@@ -23,9 +23,11 @@ internal sealed class SynchronousNode
     }
 
     /// <summary>A mode that wants one standby.</summary>
-    public static SynchronousNode In(SyncMode mode, bool isStrict = false) => new(new(mode, isStrict, NodeCount: 1, MaximumLag: null));
+    public static SynchronousNode In(SyncMode mode, bool isStrict = false) =>
+        new(new(mode, isStrict, NodeCount: 1, MaximumLag: null));
 
-    public void Configure(SyncSettings settings) => _view = _view with { Settings = _view.Settings with { Sync = settings } };
+    public void Configure(SyncSettings settings) =>
+        _view = _view with { Settings = _view.Settings with { Sync = settings } };
 
     /// <summary>Shows it the store.</summary>
     /// <param name="version">Each write gives the key another one; 0: it is not there.</param>
@@ -39,7 +41,8 @@ internal sealed class SynchronousNode
     /// <summary>Shows it the next reading of its server, and asks for the next step.</summary>
     /// <param name="names">In force.</param>
     /// <param name="standbys">Those that stream, with how many bytes they are behind.</param>
-    public string Sees(string names, params (string Name, ulong Behind)[] standbys) => Sees(names, checkpointerWaits: true, standbys);
+    public string Sees(string names, params (string Name, ulong Behind)[] standbys) =>
+        Sees(names, checkpointerWaits: true, standbys);
 
     /// <inheritdoc cref="Sees(string, (string, ulong)[])"/>
     public string Sees(string names, bool checkpointerWaits, params (string Name, ulong Behind)[] standbys)
@@ -75,14 +78,21 @@ internal sealed class SynchronousNode
         var sql = _view.Sql()! with { InRecovery = false, Flushed = Given.Here, ReplicationState = null };
         _view = _view with
         {
-            Dcs = new DcsReading.Answered(cluster with { Leader = cluster.Leader! with { Name = _view.Self } }, _view.At),
+            Dcs = new DcsReading.Answered(
+                cluster with
+                {
+                    Leader = cluster.Leader! with { Name = _view.Self },
+                },
+                _view.At
+            ),
             Postgres = _view.Postgres with { Sql = sql },
         };
         _view = Given.Of(_view).WithLease(TimeSpan.Zero).Build();
     }
 
     /// <summary>It has written these names for its server, which may not have read them yet.</summary>
-    public void Tells(string names) => Happens(new SyncStepBegan(Overwrites: null, names)).Happens(new SyncStepEnded(IsWritten: false, _view.At));
+    public void Tells(string names) =>
+        Happens(new SyncStepBegan(Overwrites: null, names)).Happens(new SyncStepEnded(IsWritten: false, _view.At));
 
     public SynchronousNode Waits(TimeSpan time)
     {

@@ -19,15 +19,25 @@ public class WAL_that_arrives
     [Fact]
     public void Is_not_taken_to_have_stopped_when_the_same_answer_is_seen_again()
     {
-        var moving = After.Readings(Given.Replica()) is var first ? first.With(new() { Wal = first.Wal! with { HasMoved = true } }) : first;
-        Assert.Same(moving.Wal, After.Readings(Given.Replica().State(_ => moving).With(v => v with { At = v.At + (2 * LoopWait) })).Wal);
+        var moving = After.Readings(Given.Replica()) is var first
+            ? first.With(new() { Wal = first.Wal! with { HasMoved = true } })
+            : first;
+        Assert.Same(
+            moving.Wal,
+            After.Readings(Given.Replica().State(_ => moving).With(v => v with { At = v.At + (2 * LoopWait) })).Wal
+        );
     }
 
     /// <summary>A replica that is held up for a moment would else take the lock from a primary that writes.</summary>
     [Fact]
     public void Is_not_forgotten_when_the_server_does_not_answer_once()
     {
-        var silent = WalMovement.After(WalMovement.After(null, Given.Now, new(100), LoopWait), Given.Now + LoopWait, Lsn.Unknown, LoopWait);
+        var silent = WalMovement.After(
+            WalMovement.After(null, Given.Now, new(100), LoopWait),
+            Given.Now + LoopWait,
+            Lsn.Unknown,
+            LoopWait
+        );
         Assert.True(WalMovement.After(silent, Given.Now + (LoopWait * 1.1), new(200), LoopWait)!.HasMoved);
 
         var seen = After.Readings(Given.Replica());

@@ -28,7 +28,11 @@ public sealed class Warnings_of_a_synchronous_leader : IDisposable
         Look(Leader(wanted: 3).StoreSilent(), Without(Leader(wanted: 3), "b", "c")); // an outage of the store ends the members' records
         Assert.StartsWith("synchronous_node_count is 3, but only 2", _warnings.Shortfall, StringComparison.Ordinal);
         Lasts(Leader(wanted: 3));
-        Assert.Contains("synchronous_node_count is 3, but only 2", Assert.Single(_log.Of(TooFew)), StringComparison.Ordinal);
+        Assert.Contains(
+            "synchronous_node_count is 3, but only 2",
+            Assert.Single(_log.Of(TooFew)),
+            StringComparison.Ordinal
+        );
         Look(Leader(wanted: 2));
         Assert.Null(_warnings.Shortfall);
     }
@@ -65,7 +69,8 @@ public sealed class Warnings_of_a_synchronous_leader : IDisposable
         Assert.Collection(
             _log.Of(Edited),
             line => Assert.Contains("now: empty or invalid", line, StringComparison.Ordinal),
-            line => Assert.Contains("now: leader x, quorum 7, standbys [c]", line, StringComparison.Ordinal));
+            line => Assert.Contains("now: leader x, quorum 7, standbys [c]", line, StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -78,16 +83,27 @@ public sealed class Warnings_of_a_synchronous_leader : IDisposable
         Assert.Empty(_log.Of(Edited));
     }
 
-    private static Given Leader(int wanted = 1, bool isStrict = false) => Given.Primary()
-        .Settings(s => s with { Sync = new(SyncMode.On, isStrict, wanted, MaximumLag: null) })
-        .Store(c => c with { Sync = new(new("a"), 0, ["b"], new(1)) })
-        .State(s => s.With(new() { KnownToStoreSince = Given.Now - TimeSpan.FromMinutes(1) }));
+    private static Given Leader(int wanted = 1, bool isStrict = false) =>
+        Given
+            .Primary()
+            .Settings(s => s with { Sync = new(SyncMode.On, isStrict, wanted, MaximumLag: null) })
+            .Store(c => c with { Sync = new(new("a"), 0, ["b"], new(1)) })
+            .State(s => s.With(new() { KnownToStoreSince = Given.Now - TimeSpan.FromMinutes(1) }));
 
     private static Given Stored(SyncState sync) => Leader().Store(c => c with { Sync = sync });
 
-    private static Given Without(Given given, params string[] names) => given.Store(c => c with { Members = c.Members.RemoveAll(m => names.Contains(m.Name.Value)) });
+    private static Given Without(Given given, params string[] names) =>
+        given.Store(c => c with { Members = c.Members.RemoveAll(m => names.Contains(m.Name.Value)) });
 
-    private void Lasts(Given given) => Look(given, given.Copy().With(v => v with { At = v.At + v.Settings.Ttl }).Running(inRecovery: false).WithLease(TimeSpan.Zero));
+    private void Lasts(Given given) =>
+        Look(
+            given,
+            given
+                .Copy()
+                .With(v => v with { At = v.At + v.Settings.Ttl })
+                .Running(inRecovery: false)
+                .WithLease(TimeSpan.Zero)
+        );
 
     private void Look(params Given[] views) => Array.ForEach(views, view => _warnings.Look(view));
 }

@@ -28,22 +28,43 @@ public class A_promise_to_a_leader_without_the_store
     [Fact]
     public void Is_refused_by_who_has_won_the_key_or_holds_a_lease()
     {
-        Assert.Equal(503, CodeOf(Given.Replica().Failsafe("a", "b").LeadBy("b").State(s => s.With(new() { HoldBackUntil = Instant.Never }))));
+        Assert.Equal(
+            503,
+            CodeOf(
+                Given
+                    .Replica()
+                    .Failsafe("a", "b")
+                    .LeadBy("b")
+                    .State(s => s.With(new() { HoldBackUntil = Instant.Never }))
+            )
+        );
         Assert.Equal(503, CodeOf(Given.Stopped().Failsafe("a", "b").WithLease(TimeSpan.Zero).StoreSilent()));
     }
 
     [Fact]
     public void Is_refused_while_a_promotion_is_under_way() =>
-        Assert.Equal(503, CodeOf(Given.Replica().Failsafe("a", "b").StoreSilent().Job(new JobSpec.Promote(default, Given.Now))));
+        Assert.Equal(
+            503,
+            CodeOf(Given.Replica().Failsafe("a", "b").StoreSilent().Job(new JobSpec.Promote(default, Given.Now)))
+        );
 
     [Fact]
-    public void Is_refused_where_the_store_shows_that_another_leads() => Assert.Equal(503, CodeOf(Given.Replica().Failsafe("a", "b").LeadBy("c")));
+    public void Is_refused_where_the_store_shows_that_another_leads() =>
+        Assert.Equal(503, CodeOf(Given.Replica().Failsafe("a", "b").LeadBy("c")));
 
     /// <summary>Its effect could come after the promise.</summary>
     [Fact]
-    public void Waits_for_the_answer_to_a_request_for_the_key() => Assert.Equal(
-        ReasonId.LeaseRequestUnderWay,
-        Decide(Given.Replica().Failsafe("a", "b").StoreSilent().State(s => s.With(new() { StoreRequest = StoreRequest.Acquiring }))).Reason.Id);
+    public void Waits_for_the_answer_to_a_request_for_the_key() =>
+        Assert.Equal(
+            ReasonId.LeaseRequestUnderWay,
+            Decide(
+                Given
+                    .Replica()
+                    .Failsafe("a", "b")
+                    .StoreSilent()
+                    .State(s => s.With(new() { StoreRequest = StoreRequest.Acquiring }))
+            ).Reason.Id
+        );
 
     /// <summary>A restart of the agent would undo it.</summary>
     [Fact]
@@ -53,8 +74,13 @@ public class A_promise_to_a_leader_without_the_store
         var node = new LiveNode(new(new("b"), "demo", "", "", null), wake);
         var background = new Background(wake, new(TimeProvider.System, NullLogger.Instance));
         var effects = new FailsafeEffects(
-            new NoPeers(), new PromisesInMemory { IsFull = true }, node, background,
-            TimeProvider.System, NullLogger.Instance);
+            new NoPeers(),
+            new PromisesInMemory { IsFull = true },
+            node,
+            background,
+            TimeProvider.System,
+            NullLogger.Instance
+        );
         var asked = new OperatorRequest.Promise(new("a"), Ttl);
         var ticket = new Ticket(1, asked, Given.Now);
         effects.Promise(ticket, asked);
@@ -72,18 +98,27 @@ public class A_promise_to_a_leader_without_the_store
     [Fact]
     public void Holds_though_the_mode_is_switched_off()
     {
-        var bound = Given.Replica().Failsafe("a", "b").Loss().HavingPromised(Ttl).Settings(s => s with { Failsafe = false });
+        var bound = Given
+            .Replica()
+            .Failsafe("a", "b")
+            .Loss()
+            .HavingPromised(Ttl)
+            .Settings(s => s with { Failsafe = false });
         Assert.Equal(ReasonId.HasPromised, Decider.Decide(bound).Decision.Reason.Id);
     }
 
     [Fact]
     public void Ends_with_its_time() =>
-        Assert.NotEqual(ReasonId.HasPromised, Decider.Decide(Given.Replica().Failsafe("a", "b").Loss().HavingPromised(TimeSpan.Zero)).Decision.Reason.Id);
+        Assert.NotEqual(
+            ReasonId.HasPromised,
+            Decider.Decide(Given.Replica().Failsafe("a", "b").Loss().HavingPromised(TimeSpan.Zero)).Decision.Reason.Id
+        );
 
     [Fact]
     public void Is_never_shortened_by_a_later_one()
     {
-        var state = new NodeState().After(new PromiseGiven(new(new("a"), Given.Now, Given.Now + Ttl)))
+        var state = new NodeState()
+            .After(new PromiseGiven(new(new("a"), Given.Now, Given.Now + Ttl)))
             .After(new PromiseGiven(new(new("a"), Given.Now, Given.Now + TimeSpan.FromSeconds(5))));
         Assert.Equal(Given.Now + Ttl, state.Failsafe.Promise!.Until);
     }
@@ -92,13 +127,22 @@ public class A_promise_to_a_leader_without_the_store
     [Fact]
     public void Ends_when_a_leader_seen_since_gives_the_key_away()
     {
-        var led = Given.Replica().Failsafe("a", "b").HavingPromised(Ttl).Store(c => c with { Members = [.. c.Members.Select(m => m with { LeaseId = 77 })] });
+        var led = Given
+            .Replica()
+            .Failsafe("a", "b")
+            .HavingPromised(Ttl)
+            .Store(c => c with { Members = [.. c.Members.Select(m => m with { LeaseId = 77 })] });
         var seen = After.Readings(led);
         var released = After.Readings(led.Copy().State(_ => seen).NobodyLeads());
         Assert.Null(released.Failsafe.Promise);
 
         // The lease of the key ended, and all that hung on it.
-        var expired = After.Readings(led.Copy().State(_ => seen).NobodyLeads().Store(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "a")] }));
+        var expired = After.Readings(
+            led.Copy()
+                .State(_ => seen)
+                .NobodyLeads()
+                .Store(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "a")] })
+        );
         Assert.NotNull(expired.Failsafe.Promise);
     }
 
@@ -113,15 +157,19 @@ public class A_promise_to_a_leader_without_the_store
         // The leader may not have heard that the mode was switched off, and the store may have lost the list.
         Assert.True(After.Readings(view.Copy().Settings(s => s with { Failsafe = false })).Failsafe.IsUnlisted);
         Assert.True(After.Readings(view.Copy().Store(c => c with { Failsafe = null })).Failsafe.IsUnlisted);
-        Assert.False(After.Readings(view.Copy().Store(c => c with { Failsafe = c.Failsafe!.Clear() })).Failsafe.IsUnlisted);
+        Assert.False(
+            After.Readings(view.Copy().Store(c => c with { Failsafe = c.Failsafe!.Clear() })).Failsafe.IsUnlisted
+        );
     }
 
-    private static int CodeOf(Given given) => Decide(given) switch
-    {
-        Decision.Refuse refuse => refuse.Code,
-        Decision.Admit => 200,
-        var other => throw new InvalidOperationException($"{other}"),
-    };
+    private static int CodeOf(Given given) =>
+        Decide(given) switch
+        {
+            Decision.Refuse refuse => refuse.Code,
+            Decision.Admit => 200,
+            var other => throw new InvalidOperationException($"{other}"),
+        };
 
-    private static Decision Decide(Given given) => Decider.Decide(given.Asked(new OperatorRequest.Promise(new("a"), Ttl))).Decision;
+    private static Decision Decide(Given given) =>
+        Decider.Decide(given.Asked(new OperatorRequest.Promise(new("a"), Ttl))).Decision;
 }

@@ -13,13 +13,16 @@ namespace HaAgent.Core.Tests.Requests;
 
 public class A_switchover_request
 {
-    private static Given Ask(string leader, string candidate) => Given.Primary().Asked(new OperatorRequest.Switchover(new(leader), new(candidate)));
+    private static Given Ask(string leader, string candidate) =>
+        Given.Primary().Asked(new OperatorRequest.Switchover(new(leader), new(candidate)));
 
     [Fact]
-    public void Asks_the_candidates_before_it_is_admitted() => Ask("a", "b").MustDecide<Decision.AskPeers>(ReasonId.RequestCheckPeers);
+    public void Asks_the_candidates_before_it_is_admitted() =>
+        Ask("a", "b").MustDecide<Decision.AskPeers>(ReasonId.RequestCheckPeers);
 
     [Fact]
-    public void Is_admitted_when_the_candidate_answers() => Ask("a", "b").Says("b", 1).MustDecide<Decision.Admit>(ReasonId.RequestAdmitted);
+    public void Is_admitted_when_the_candidate_answers() =>
+        Ask("a", "b").Says("b", 1).MustDecide<Decision.Admit>(ReasonId.RequestAdmitted);
 
     [Fact]
     public void Is_admitted_when_any_member_answers_and_none_is_named() =>
@@ -38,9 +41,16 @@ public class A_switchover_request
     [InlineData("b", "candidate name does not match with sync_standby", "c")]
     [InlineData("z", "candidate name does not match with sync_standby", "c")]
     [InlineData("", "switchover is not possible: can not find sync_standby")]
-    public void Is_refused_where_the_next_leader_could_lack_commits(string candidate, string text, params string[] standbys)
+    public void Is_refused_where_the_next_leader_could_lack_commits(
+        string candidate,
+        string text,
+        params string[] standbys
+    )
     {
-        var refuse = Given.Primary().Synchronous(quorum: 0, standbys).Asked(new OperatorRequest.Switchover(new("a"), new(candidate)))
+        var refuse = Given
+            .Primary()
+            .Synchronous(quorum: 0, standbys)
+            .Asked(new OperatorRequest.Switchover(new("a"), new(candidate)))
             .MustDecide<Decision.Refuse>(ReasonId.RequestRefused);
         Assert.Equal((412, text), (refuse.Code, refuse.Text));
     }
@@ -51,20 +61,31 @@ public class A_switchover_request
     [InlineData(false, "", "Switchover is possible only to a specific candidate in a paused state")]
     public void Is_refused_in_a_pause_that_has_just_begun(bool isScheduled, string candidate, string text)
     {
-        var request = new OperatorRequest.Switchover(new("a"), new(candidate), isScheduled ? Given.Today.AddHours(1) : null);
+        var request = new OperatorRequest.Switchover(
+            new("a"),
+            new(candidate),
+            isScheduled ? Given.Today.AddHours(1) : null
+        );
         var refuse = Given.Primary().Paused().Asked(request).MustDecide<Decision.Refuse>(ReasonId.RequestRefused);
         Assert.Equal((400, text), (refuse.Code, refuse.Text));
     }
 
     [Fact]
     public void Is_refused_when_no_candidate_answers() =>
-        Assert.Equal("switchover is not possible: no good candidates have been found",
-            Ask("a", "b").SaysNothing("b").MustDecide<Decision.Refuse>(ReasonId.RequestRefused).Text);
+        Assert.Equal(
+            "switchover is not possible: no good candidates have been found",
+            Ask("a", "b").SaysNothing("b").MustDecide<Decision.Refuse>(ReasonId.RequestRefused).Text
+        );
 
     [Fact]
     public void Is_refused_when_there_is_nobody_else() =>
-        Assert.Equal("switchover is not possible: cluster does not have members except leader",
-            Ask("a", "").Store(c => c with { Members = [Given.Member("a", "primary")] }).MustDecide<Decision.Refuse>(ReasonId.RequestRefused).Text);
+        Assert.Equal(
+            "switchover is not possible: cluster does not have members except leader",
+            Ask("a", "")
+                .Store(c => c with { Members = [Given.Member("a", "primary")] })
+                .MustDecide<Decision.Refuse>(ReasonId.RequestRefused)
+                .Text
+        );
 
     [Fact]
     public void Is_refused_while_the_store_is_silent() =>
@@ -72,13 +93,31 @@ public class A_switchover_request
 
     [Fact]
     public void For_a_failover_without_a_leader_may_name_the_node_that_was_asked() =>
-        Given.Replica().NobodyLeads().Asked(new OperatorRequest.Failover(new NodeName("b"))).MustDecide<Decision.Admit>(ReasonId.RequestAdmitted);
+        Given
+            .Replica()
+            .NobodyLeads()
+            .Asked(new OperatorRequest.Failover(new NodeName("b")))
+            .MustDecide<Decision.Admit>(ReasonId.RequestAdmitted);
 
     [Fact]
-    public void Is_refused_while_another_is_on_its_way_to_the_store() => Refused("switchover already in progress", Ask("a", "b").With(v => v with
-    {
-        Requests = [new(1, new OperatorRequest.Switchover(new("a"), new("c")), v.At, Admitted: true), v.Requests[0] with { Id = 2 }],
-    }));
+    public void Is_refused_while_another_is_on_its_way_to_the_store() =>
+        Refused(
+            "switchover already in progress",
+            Ask("a", "b")
+                .With(v =>
+                    v with
+                    {
+                        Requests =
+                        [
+                            new(1, new OperatorRequest.Switchover(new("a"), new("c")), v.At, Admitted: true),
+                            v.Requests[0] with
+                            {
+                                Id = 2,
+                            },
+                        ],
+                    }
+                )
+        );
 
     [Fact]
     public void Is_refused_while_another_waits_in_the_store_for_this_node() =>
@@ -86,14 +125,24 @@ public class A_switchover_request
 
     /// <summary>In a pause the request that names this node stays until it is primary, and the script may hang.</summary>
     [Fact]
-    public void Takes_the_place_of_one_whose_candidate_asks_its_pre_promote_script() => Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero)
-        .AskingBeforeAPromotion().Paused().Requested("", "b").Job(new JobSpec.PrePromote(["ask"], TimeSpan.FromMinutes(5), new(98)))
-        .Asked(new OperatorRequest.Failover(new NodeName("c"))).MustDecide<Decision.AskPeers>(ReasonId.RequestCheckPeers);
+    public void Takes_the_place_of_one_whose_candidate_asks_its_pre_promote_script() =>
+        Given
+            .Replica()
+            .LeadBy("b")
+            .WithLease(TimeSpan.Zero)
+            .AskingBeforeAPromotion()
+            .Paused()
+            .Requested("", "b")
+            .Job(new JobSpec.PrePromote(["ask"], TimeSpan.FromMinutes(5), new(98)))
+            .Asked(new OperatorRequest.Failover(new NodeName("c")))
+            .MustDecide<Decision.AskPeers>(ReasonId.RequestCheckPeers);
 
     [Fact]
-    public void Is_refused_while_another_waits_in_the_store_for_a_leader_elsewhere() => Refused(
-        "switchover already in progress",
-        Given.Replica().Requested("a", "c").Asked(new OperatorRequest.Switchover(new("a"), new("b"))));
+    public void Is_refused_while_another_waits_in_the_store_for_a_leader_elsewhere() =>
+        Refused(
+            "switchover already in progress",
+            Given.Replica().Requested("a", "c").Asked(new OperatorRequest.Switchover(new("a"), new("b")))
+        );
 
     [Theory]
     [InlineData(false)]
@@ -106,22 +155,49 @@ public class A_switchover_request
         var node = new LiveNode(new(new("a"), "batman", "", "", null), wake);
         var background = new Background(wake, new(TimeProvider.System, NullLogger.Instance));
         var failsafe = new FailsafeEffects(
-            new NoPeers(), new PromisesInMemory(), node, background, TimeProvider.System, NullLogger.Instance);
+            new NoPeers(),
+            new PromisesInMemory(),
+            node,
+            background,
+            TimeProvider.System,
+            NullLogger.Instance
+        );
         var effects = new RequestEffects(
-            store, new FixedSettings(HaSettings.Default), mailbox, failsafe, jobs: null!, node, background);
-        var ticket = mailbox.Post(new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null))!; // nothing else is in it
+            store,
+            new FixedSettings(HaSettings.Default),
+            mailbox,
+            failsafe,
+            jobs: null!,
+            node,
+            background
+        );
+        var ticket = mailbox.Post(
+            new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null)
+        )!; // nothing else is in it
 
-        effects.Admit(Given.Primary().Store(c => c with { Failover = c.Failover with { Version = new(99) } }), ticket.Id);
+        effects.Admit(
+            Given.Primary().Store(c => c with { Failover = c.Failover with { Version = new(99) } }),
+            ticket.Id
+        );
 
         var told = Assert.IsType<TicketState.Finished>(await ticket.Finished);
         Assert.Equal(503, told.Code);
-        Assert.Contains("did not confirm the request, which may be carried out all the same", told.Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "did not confirm the request, which may be carried out all the same",
+            told.Text,
+            StringComparison.Ordinal
+        );
         Assert.Equal([new DcsVersion(99)], store.WrittenOver); // and not over what another member may have put there since
     }
 
     [Fact]
-    public void Takes_the_place_of_one_that_waits_for_a_leader_who_is_gone() => Given.Replica().NobodyLeads().Requested("", "c")
-        .Asked(new OperatorRequest.Failover(new NodeName("b"))).MustDecide<Decision.Admit>(ReasonId.RequestAdmitted);
+    public void Takes_the_place_of_one_that_waits_for_a_leader_who_is_gone() =>
+        Given
+            .Replica()
+            .NobodyLeads()
+            .Requested("", "c")
+            .Asked(new OperatorRequest.Failover(new NodeName("b")))
+            .MustDecide<Decision.Admit>(ReasonId.RequestAdmitted);
 
     private static void Refused(string text, Given given)
     {

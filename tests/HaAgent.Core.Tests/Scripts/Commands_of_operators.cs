@@ -9,7 +9,10 @@ public class Commands_of_operators
     public void Are_split_as_a_shell_would_and_the_local_ones_replace_the_stored()
     {
         var stored = """{"postgresql":{"callbacks":{"on_stop":"stored","on_start":"stored"}}}""";
-        var local = new JsonObject { ["callbacks"] = new JsonObject { ["on_start"] = "/opt/it 'two words' \"a\\\"b\"", ["on_stop"] = "" } };
+        var local = new JsonObject
+        {
+            ["callbacks"] = new JsonObject { ["on_start"] = "/opt/it 'two words' \"a\\\"b\"", ["on_stop"] = "" },
+        };
         var commands = Read(stored, local).Settings.Commands;
         Assert.Equal(["/opt/it", "two words", "a\"b"], commands.Of(CallbackKind.OnStart));
         Assert.Empty(commands.Of(CallbackKind.OnStop));
@@ -23,8 +26,14 @@ public class Commands_of_operators
     public void Are_refused_when_they_cannot_be_run_and_not_shown(string command, string why)
     {
         var local = new JsonObject { ["callbacks"] = new JsonObject { ["on_role_change"] = command } };
-        var refused = Assert.IsType<HaSettingsReading.Rejected>(HaSettingsReader.Read(null, new(local, null, HasBootstrap: false)));
-        Assert.StartsWith("postgresql.callbacks.on_role_change = '(a command)'", refused.Problem, StringComparison.Ordinal);
+        var refused = Assert.IsType<HaSettingsReading.Rejected>(
+            HaSettingsReader.Read(null, new(local, null, HasBootstrap: false))
+        );
+        Assert.StartsWith(
+            "postgresql.callbacks.on_role_change = '(a command)'",
+            refused.Problem,
+            StringComparison.Ordinal
+        );
         Assert.Contains(why, refused.Problem, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", refused.Problem, StringComparison.Ordinal);
     }
@@ -32,12 +41,19 @@ public class Commands_of_operators
     [Fact]
     public void That_are_misquoted_in_the_stored_document_cost_themselves_and_no_pause()
     {
-        var read = Read("""{"pause":true,"postgresql":{"callbacks":{"on_start":"echo it's secret","on_stop":"stored"}}}""", null);
+        var read = Read(
+            """{"pause":true,"postgresql":{"callbacks":{"on_start":"echo it's secret","on_stop":"stored"}}}""",
+            null
+        );
         Assert.True(read.Settings.Pause);
         Assert.Empty(read.Settings.Commands.Of(CallbackKind.OnStart));
         Assert.Equal(["stored"], read.Settings.Commands.Of(CallbackKind.OnStop));
         var notice = Assert.Single(read.Notices);
-        Assert.StartsWith("postgresql.callbacks.on_start = '(a command)': cannot be split into words: the quote ' is not closed. It is not run", notice, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "postgresql.callbacks.on_start = '(a command)': cannot be split into words: the quote ' is not closed. It is not run",
+            notice,
+            StringComparison.Ordinal
+        );
         Assert.DoesNotContain("secret", notice, StringComparison.Ordinal);
     }
 
@@ -45,7 +61,10 @@ public class Commands_of_operators
     public void That_should_be_asked_before_a_promotion_and_cannot_be_hold_it_back()
     {
         var settings = Read("""{"postgresql":{"pre_promote":"may 'lead","before_stop":"may 'stop"}}""", null).Settings;
-        Assert.Equal(("postgresql.pre_promote", true), (Assert.Single(settings.Unsupported).Name, settings.Unsupported[0].EndangersCommits));
+        Assert.Equal(
+            ("postgresql.pre_promote", true),
+            (Assert.Single(settings.Unsupported).Name, settings.Unsupported[0].EndangersCommits)
+        );
         Assert.Empty(Read("""{"postgresql":{"pre_promote":"may lead"}}""", null).Settings.Unsupported);
     }
 
@@ -60,9 +79,15 @@ public class Commands_of_operators
         var own = new JsonObject { ["script_timeout"] = JsonNode.Parse(given) };
         var read = HaSettingsReader.Read(null, new(null, null, HasBootstrap: false, own));
         Assert.Equal(seconds, (read as HaSettingsReading.Accepted)?.Settings.ScriptTimeout.TotalSeconds);
-        Assert.Equal(seconds is null, read is HaSettingsReading.Rejected { Problem: var problem } && problem.StartsWith("haagent.script_timeout = ", StringComparison.Ordinal));
+        Assert.Equal(
+            seconds is null,
+            read is HaSettingsReading.Rejected { Problem: var problem }
+                && problem.StartsWith("haagent.script_timeout = ", StringComparison.Ordinal)
+        );
     }
 
-    private static HaSettingsReading.Accepted Read(string stored, JsonObject? postgresql) => Assert.IsType<HaSettingsReading.Accepted>(
-        HaSettingsReader.Read(JsonNode.Parse(stored)!.AsObject(), new(postgresql, null, HasBootstrap: false)));
+    private static HaSettingsReading.Accepted Read(string stored, JsonObject? postgresql) =>
+        Assert.IsType<HaSettingsReading.Accepted>(
+            HaSettingsReader.Read(JsonNode.Parse(stored)!.AsObject(), new(postgresql, null, HasBootstrap: false))
+        );
 }

@@ -37,21 +37,36 @@ public class What_scripts_are_told
 
     [Fact]
     public void Is_no_promotion_before_its_effect() =>
-        Assert.Null(News(Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero).State(s => s.With(new() { PromoteIssued = true })), Replica));
+        Assert.Null(
+            News(
+                Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero).State(s => s.With(new() { PromoteIssued = true })),
+                Replica
+            )
+        );
 
     [Fact]
     public void Is_no_primary_without_the_leader_key()
     {
-        Assert.Null(News(Given.Primary().WithAuthority(new NodeAuthority.Provisional(Given.Now + TimeSpan.FromSeconds(5))), null));
+        Assert.Null(
+            News(
+                Given.Primary().WithAuthority(new NodeAuthority.Provisional(Given.Now + TimeSpan.FromSeconds(5))),
+                null
+            )
+        );
         Assert.Null(News(Given.Primary().LeadBy("b").WithAuthority(new NodeAuthority.None()).Paused(), Replica));
     }
 
     [Fact]
     public void Is_a_stop_when_the_agent_or_its_guard_has_ended_it()
     {
-        Assert.Equal("on_stop primary", News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), Primary));
+        Assert.Equal(
+            "on_stop primary",
+            News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), Primary)
+        );
         Assert.Equal("on_stop primary", News(Given.Stopped().Guard(g => g with { Fired = true }), Primary));
-        Assert.Null(News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), Primary with { Pid = 0 }));
+        Assert.Null(
+            News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), Primary with { Pid = 0 })
+        );
         Assert.Null(News(Given.Replica().NotAnswering(), Replica)); // S6
     }
 
@@ -80,28 +95,43 @@ public class What_scripts_are_told
     [Fact]
     public void Is_one_restart_instead_of_a_stop_and_a_start()
     {
-        static NodeState Asked(NodeState state) => state.With(new() { Operation = new Restart(1, true, null).Stopped(true).WithPid(Earlier) });
+        static NodeState Asked(NodeState state) =>
+            state.With(new() { Operation = new Restart(1, true, null).Stopped(true).WithPid(Earlier) });
         var before = Primary with { Pid = Earlier };
-        var stopped = Given.Stopped().WithLease(TimeSpan.Zero).State(s => Asked(s).With(new() { StoppedByAgent = true, AnnouncedRole = before }));
+        var stopped = Given
+            .Stopped()
+            .WithLease(TimeSpan.Zero)
+            .State(s => Asked(s).With(new() { StoppedByAgent = true, AnnouncedRole = before }));
         var (told, news) = Announcements.After(stopped);
         Assert.Null(news);
         Assert.Equal("on_restart primary", News(Given.Primary(), told));
         Assert.Equal("on_role_change replica", News(Given.Replica(), told)); // the lease was lost on the way
 
         // It failed: then it was a stop after all, and what follows is a start.
-        Assert.Equal("on_stop primary", News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), told));
+        Assert.Equal(
+            "on_stop primary",
+            News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), told)
+        );
         Assert.Equal("on_start primary", News(Given.Primary(), Primary with { Pid = 0 }));
     }
 
     [Fact]
     public void Is_nothing_during_the_bootstrap_of_a_cluster() =>
-        Assert.Null(News(Given.Primary().State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Recording) })), null));
+        Assert.Null(
+            News(
+                Given.Primary().State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Recording) })),
+                null
+            )
+        );
 
     [Fact]
     public void Is_a_reload_only_if_nothing_else_was_the_reason()
     {
         var now = new AppliedConfiguration(Pid, AsPrimary: true, null, 2);
-        Assert.Equal("on_reload primary", Announcements.OfReload(now with { SettingsSerial = 1 }, now, Primary)?.ToString());
+        Assert.Equal(
+            "on_reload primary",
+            Announcements.OfReload(now with { SettingsSerial = 1 }, now, Primary)?.ToString()
+        );
         Assert.Null(Announcements.OfReload(now with { AsPrimary = false }, now, Primary));
         Assert.Null(Announcements.OfReload(now with { Pid = Earlier }, now, Primary));
         Assert.Null(Announcements.OfReload(null, now, Primary));
@@ -111,7 +141,9 @@ public class What_scripts_are_told
     [Fact]
     public void Comes_after_the_words_of_their_command()
     {
-        using var node = new VirtualNode("""{"ttl":30,"postgresql":{"callbacks":{"on_start":"/opt/address 'eth0 1'"}}}""").Started();
+        using var node = new VirtualNode(
+            """{"ttl":30,"postgresql":{"callbacks":{"on_start":"/opt/address 'eth0 1'"}}}"""
+        ).Started();
         Assert.Equal(["on_start primary"], node.Scripts.Heard);
         Assert.Equal(["/opt/address|eth0 1|on_start|primary|demo"], node.Scripts.Run);
     }
@@ -123,15 +155,43 @@ public class What_scripts_are_told
         {
             var random = new Random(seed);
             var roles = (PostgresRole[])[PostgresRole.Primary, PostgresRole.Replica, PostgresRole.Demoted];
-            var before = random.Next(4) == 0 ? null : new AnnouncedRole(roles[random.Next(3)], random.Next(3) switch { 0 => 0, 1 => Earlier, _ => Pid });
+            var before =
+                random.Next(4) == 0
+                    ? null
+                    : new AnnouncedRole(
+                        roles[random.Next(3)],
+                        random.Next(3) switch
+                        {
+                            0 => 0,
+                            1 => Earlier,
+                            _ => Pid,
+                        }
+                    );
             var view = AnyView.Many[seed];
-            var (told, news) = Announcements.After(view with { State = view.State.With(new() { AnnouncedRole = before }) });
-            var (after, again) = Announcements.After(view with { State = view.State.With(new() { AnnouncedRole = told }) });
-            Assert.True(again is null && (after?.Role, after?.Pid) == (told?.Role, told?.Pid), $"seed {seed}: {news}, then {again}");
+            var (told, news) = Announcements.After(
+                view with
+                {
+                    State = view.State.With(new() { AnnouncedRole = before }),
+                }
+            );
+            var (after, again) = Announcements.After(
+                view with
+                {
+                    State = view.State.With(new() { AnnouncedRole = told }),
+                }
+            );
+            Assert.True(
+                again is null && (after?.Role, after?.Pid) == (told?.Role, told?.Pid),
+                $"seed {seed}: {news}, then {again}"
+            );
             Assert.False(
                 news is { TellsOfAPrimary: true }
-                    && (view.State.Leadership.Authority is not (NodeAuthority.Lease or NodeAuthority.Consent) || view.State.Leadership.Authority.HasRunOut(view.At)),
-                $"seed {seed}: {news} without a lease or the members' word");
+                    && (
+                        view.State.Leadership.Authority is not (NodeAuthority.Lease or NodeAuthority.Consent)
+                        || view.State.Leadership.Authority.HasRunOut(view.At)
+                    ),
+                $"seed {seed}: {news} without a lease or the members' word"
+            );
         }
     }
 

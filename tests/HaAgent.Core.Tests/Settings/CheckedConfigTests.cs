@@ -40,7 +40,8 @@ public class CheckedConfigTests
     [InlineData(
         """{"standby_cluster":{"host":"old","port":1}}""",
         """{"standby_cluster":{"host":"new","port":"x"}}""",
-        """{"standby_cluster":{"host":"old","port":1}}""")]
+        """{"standby_cluster":{"host":"old","port":1}}"""
+    )]
     [InlineData("""{"ttl":60}""", """{"standby_cluster":{"host":"new","port":"x"}}""", "{}")]
     [InlineData("""{"ttl":60}""", """{"ttl":3}""", """{"ttl":3}""")]
     [InlineData("""{"ttl":60,"pause":true}""", """{"ttl":"x","loop_wait":2}""", """{"ttl":60,"loop_wait":2}""")]

@@ -72,7 +72,8 @@ public class DynamicConfigFuzzTests
         var number = Gen.OneOf(
             Gen.Long.Select(value => FormattableString.Invariant($"{value}")),
             Gen.Double.Select(value => FormattableString.Invariant($"{value:R}")),
-            Gen.String[Gen.Char["0123456789+-.exX \0\ud800"], 0, 24]);
+            Gen.String[Gen.Char["0123456789+-.exX \0\ud800"], 0, 24]
+        );
         var unit = Gen.OneOf<string>("", "us", "ms", "s", " min", "h", "d", "B", "kB", "MB", "TB", "parsec");
         Fuzz.Check(Gen.Select(number, unit, Gen.OneOf<string>("ms", "s", "min", "B", "8kB", "MB")), input =>
         {
@@ -95,8 +96,13 @@ public class DynamicConfigFuzzTests
     {
         TimeSpan[] times =
         [
-            3 * settings.Ttl, settings.LoopWait, settings.RetryTimeout, settings.PrimaryStartTimeout,
-            settings.PrimaryStopTimeout, settings.PrimaryRaceBackoff, settings.PgCtlTimeout,
+            3 * settings.Ttl,
+            settings.LoopWait,
+            settings.RetryTimeout,
+            settings.PrimaryStartTimeout,
+            settings.PrimaryStopTimeout,
+            settings.PrimaryRaceBackoff,
+            settings.PgCtlTimeout,
         ];
         Assert.All(times, time => Assert.InRange(time, TimeSpan.Zero, LongestTimer));
         foreach (var timing in new[] { settings.Timing, settings.Short ?? settings.Timing })

@@ -53,7 +53,8 @@ public class Ha_settings
         Assert.Equal(peers, Text(settings.Timing));
         Assert.Equal(shorter, settings.Short is { } given ? Text(given) : null);
 
-        static string Text(Timing timing) => $"{timing.Ttl.TotalSeconds} {timing.LoopWait.TotalSeconds} {timing.RetryTimeout.TotalSeconds}";
+        static string Text(Timing timing) =>
+            $"{timing.Ttl.TotalSeconds} {timing.LoopWait.TotalSeconds} {timing.RetryTimeout.TotalSeconds}";
     }
 
     [Theory]
@@ -68,12 +69,23 @@ public class Ha_settings
     [InlineData("""{"synchronous_mode":{"quorum":true}}""", SyncMode.Off)]
     [InlineData("""{"synchronous_mode":"on","standby_cluster":{"host":"10.0.0.1"}}""", SyncMode.Off)]
     [InlineData("""{"synchronous_mode":"on","standby_cluster":{"host":""}}""", SyncMode.On)]
-    public void Know_the_synchronous_mode_in_each_spelling(string json, SyncMode mode) => Assert.Equal(mode, Accepted(json).Settings.Sync.Mode);
+    public void Know_the_synchronous_mode_in_each_spelling(string json, SyncMode mode) =>
+        Assert.Equal(mode, Accepted(json).Settings.Sync.Mode);
 
     [Theory]
     [InlineData("{}", false, 1, null)]
-    [InlineData("""{"synchronous_mode_strict":"yes","synchronous_node_count":"2","maximum_lag_on_syncnode":1048576}""", true, 2, 1048576L)]
-    [InlineData("""{"synchronous_mode_strict":"maybe","synchronous_node_count":0,"maximum_lag_on_syncnode":0}""", false, 1, null)]
+    [InlineData(
+        """{"synchronous_mode_strict":"yes","synchronous_node_count":"2","maximum_lag_on_syncnode":1048576}""",
+        true,
+        2,
+        1048576L
+    )]
+    [InlineData(
+        """{"synchronous_mode_strict":"maybe","synchronous_node_count":0,"maximum_lag_on_syncnode":0}""",
+        false,
+        1,
+        null
+    )]
     [InlineData("""{"synchronous_node_count":"all","maximum_lag_on_syncnode":-1}""", false, 1, null)]
     public void Know_how_many_standbys_are_to_be_synchronous(string json, bool isStrict, int count, long? lag)
     {
@@ -86,7 +98,11 @@ public class Ha_settings
     {
         var read = Accepted("""{"ttl":30,"loop_wait":15,"retry_timeout":10}""");
         Assert.Equal((30, 10, 10), Seconds(read.Settings));
-        Assert.StartsWith("Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl=30", Assert.Single(read.Notices), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl=30",
+            Assert.Single(read.Notices),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -94,7 +110,11 @@ public class Ha_settings
     {
         var read = Accepted("""{"ttl":30,"loop_wait":10,"retry_timeout":20}""");
         Assert.Equal((30, 1, 14), Seconds(read.Settings));
-        Assert.StartsWith("Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl=30", Assert.Single(read.Notices), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl=30",
+            Assert.Single(read.Notices),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -103,49 +123,78 @@ public class Ha_settings
         var random = new Random(7);
         for (var i = 0; i < 5000; i++)
         {
-            var json = new JsonObject { ["ttl"] = random.Next(-5, 200), ["loop_wait"] = random.Next(-5, 100), ["retry_timeout"] = random.Next(-5, 100) };
+            var json = new JsonObject
+            {
+                ["ttl"] = random.Next(-5, 200),
+                ["loop_wait"] = random.Next(-5, 100),
+                ["retry_timeout"] = random.Next(-5, 100),
+            };
             var settings = Accepted(json.ToJsonString()).Settings;
             Assert.True(settings.LoopWait + (2 * settings.RetryTimeout) <= settings.Ttl, json.ToJsonString());
-            Assert.True(settings is { Ttl.TotalSeconds: >= 20, LoopWait.TotalSeconds: >= 1, RetryTimeout.TotalSeconds: >= 3 }, json.ToJsonString());
+            Assert.True(
+                settings is { Ttl.TotalSeconds: >= 20, LoopWait.TotalSeconds: >= 1, RetryTimeout.TotalSeconds: >= 3 },
+                json.ToJsonString()
+            );
             var shorter = settings.Short ?? settings.Timing;
             Assert.True(shorter.LoopWait + (2 * shorter.RetryTimeout) <= shorter.Ttl, json.ToJsonString());
-            Assert.True(shorter is { Ttl.TotalSeconds: >= 5, LoopWait.TotalSeconds: >= 1, RetryTimeout.TotalSeconds: >= 1 }, json.ToJsonString());
+            Assert.True(
+                shorter is { Ttl.TotalSeconds: >= 5, LoopWait.TotalSeconds: >= 1, RetryTimeout.TotalSeconds: >= 1 },
+                json.ToJsonString()
+            );
         }
     }
 
     [Theory]
     [InlineData("""{"ttl":"soon"}""", "ttl = 'soon'"), InlineData("""{"loop_wait":"10s"}""", "loop_wait = '10s'")]
     [InlineData("""{"retry_timeout":[]}""", "retry_timeout = '[]'"), InlineData("""{"ttl":true}""", "ttl = 'True'")]
-    [InlineData("""{"ttl":null}""", "ttl = 'None'"), InlineData("""{"ttl":1e300}""", "ttl = '1e+300'"), InlineData("""{"ttl":"1.5"}""", "ttl = '1.5'")]
+    [
+        InlineData("""{"ttl":null}""", "ttl = 'None'"),
+        InlineData("""{"ttl":1e300}""", "ttl = '1e+300'"),
+        InlineData("""{"ttl":"1.5"}""", "ttl = '1.5'")
+    ]
     public void Are_refused_as_a_whole_when_a_time_is_no_integer(string json, string starts)
     {
-        var rejected = Assert.IsType<HaSettingsReading.Rejected>(HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal));
+        var rejected = Assert.IsType<HaSettingsReading.Rejected>(
+            HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal)
+        );
         Assert.StartsWith(starts, rejected.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Are_read_with_the_peers_parsers_and_aliases()
     {
-        var settings = Accepted("""
+        var settings = Accepted(
+            """
             {"maximum_lag_on_failover":"1MB","master_start_timeout":60,"primary_stop_timeout":"30","master_stop_timeout":99,
              "pause":"on","check_timeline":1,"max_timelines_history":"7","member_slots_ttl":"1h",
              "postgresql":{"use_slots":"off","use_pg_rewind":"yes","pg_ctl_timeout":90,"remove_data_directory_on_rewind_failure":true}}
-            """).Settings;
+            """
+        ).Settings;
         Assert.Equal(new ByteCount(1048576), settings.MaximumLagOnFailover);
         Assert.Equal(TimeSpan.FromSeconds(60), settings.PrimaryStartTimeout);
         Assert.Equal(TimeSpan.FromSeconds(30), settings.PrimaryStopTimeout);
         Assert.True(settings is { Pause: true, CheckTimeline: true, UseSlots: false, UsePgRewind: true });
-        Assert.True(settings is { RemoveDataDirectoryOnRewindFailure: true, RemoveDataDirectoryOnDivergedTimelines: false });
-        Assert.Equal((7, TimeSpan.FromHours(1), TimeSpan.FromSeconds(90)),
-            (settings.MaxTimelinesHistory, settings.MemberSlotsTtl, settings.PgCtlTimeout));
+        Assert.True(
+            settings is { RemoveDataDirectoryOnRewindFailure: true, RemoveDataDirectoryOnDivergedTimelines: false }
+        );
+        Assert.Equal(
+            (7, TimeSpan.FromHours(1), TimeSpan.FromSeconds(90)),
+            (settings.MaxTimelinesHistory, settings.MemberSlotsTtl, settings.PgCtlTimeout)
+        );
     }
 
     [Fact]
     public void Let_local_postgresql_settings_win_but_for_slots()
     {
         var local = new LocalSettings(
-            JsonNode.Parse("""{"use_pg_rewind":true,"pg_ctl_timeout":5,"use_slots":false}""")!.AsObject(), null, HasBootstrap: true);
-        var read = HaSettingsReader.Read(JsonNode.Parse("""{"postgresql":{"use_pg_rewind":false,"pg_ctl_timeout":90}}""")!.AsObject(), local);
+            JsonNode.Parse("""{"use_pg_rewind":true,"pg_ctl_timeout":5,"use_slots":false}""")!.AsObject(),
+            null,
+            HasBootstrap: true
+        );
+        var read = HaSettingsReader.Read(
+            JsonNode.Parse("""{"postgresql":{"use_pg_rewind":false,"pg_ctl_timeout":90}}""")!.AsObject(),
+            local
+        );
         var settings = Assert.IsType<HaSettingsReading.Accepted>(read).Settings;
         Assert.True(settings is { UsePgRewind: true, UseSlots: true, MayBootstrap: true });
         Assert.Equal(TimeSpan.FromSeconds(5), settings.PgCtlTimeout);
@@ -154,28 +203,44 @@ public class Ha_settings
     [Theory]
     [InlineData("""{"host":"h"}""", "h:5432", null)]
     [InlineData("""{"host":"h","port":"5433","primary_slot_name":"dr"}""", "h:5433", "dr")]
-    [InlineData("""{"host":"h, 10.0.0.2,fd00::1","port":"5433,5434","primary_slot_name":""}""", "h:5433,10.0.0.2:5434,[fd00::1]:5434", null)]
+    [InlineData(
+        """{"host":"h, 10.0.0.2,fd00::1","port":"5433,5434","primary_slot_name":""}""",
+        "h:5433,10.0.0.2:5434,[fd00::1]:5434",
+        null
+    )]
     [InlineData("""{"host":"h","primary_slot_name":"DC-2"}""", "h:5432", "dc_2")]
     [InlineData("""{"port":5433}""", "localhost:5433", null)]
     [InlineData("""{"restore_command":"cp /archive/%f %p"}""", "", null)]
-    public void Know_whom_a_standby_cluster_follows(string section, string address, string? slot) => Assert.Equal(
-        new StandbyCluster(address, slot), Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby);
+    public void Know_whom_a_standby_cluster_follows(string section, string address, string? slot) =>
+        Assert.Equal(
+            new StandbyCluster(address, slot),
+            Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby
+        );
 
     [Theory]
     [InlineData("null")]
     [InlineData("{}")]
     [InlineData("""{"host":"","port":null,"primary_slot_name":"dr","create_replica_methods":["basebackup"]}""")]
-    public void Know_a_cluster_with_a_primary_of_its_own(string section) => Assert.Null(Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby);
+    public void Know_a_cluster_with_a_primary_of_its_own(string section) =>
+        Assert.Null(Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby);
 
     /// <summary>They are about a primary, and there is none.</summary>
     [Fact]
-    public void Switch_off_in_a_standby_cluster_what_has_no_meaning_there() => Assert.True(
-        Accepted("""{"standby_cluster":{"host":"h"},"synchronous_mode":"on","failsafe_mode":true,"check_timeline":true,"primary_race_backoff":5}""")
-            .Settings is { Sync.IsOn: false, Failsafe: false, CheckTimeline: false, PrimaryRaceBackoff.Ticks: 0 });
+    public void Switch_off_in_a_standby_cluster_what_has_no_meaning_there() =>
+        Assert.True(
+            Accepted(
+                """{"standby_cluster":{"host":"h"},"synchronous_mode":"on","failsafe_mode":true,"check_timeline":true,"primary_race_backoff":5}"""
+            ).Settings
+                is { Sync.IsOn: false, Failsafe: false, CheckTimeline: false, PrimaryRaceBackoff.Ticks: 0 }
+        );
 
     [Theory]
-    [InlineData("""{"synchronous_mode":"off","synchronous_mode_strict":true,"failsafe_mode":false,"slots":{},"ignore_slots":[]}""")]
-    [InlineData("""{"standby_cluster":{"create_replica_methods":["basebackup"]},"synchronous_mode":"nonsense","unknown":1}""")]
+    [InlineData(
+        """{"synchronous_mode":"off","synchronous_mode_strict":true,"failsafe_mode":false,"slots":{},"ignore_slots":[]}"""
+    )]
+    [InlineData(
+        """{"standby_cluster":{"create_replica_methods":["basebackup"]},"synchronous_mode":"nonsense","unknown":1}"""
+    )]
     [InlineData("""{"failsafe_mode":true,"primary_race_backoff":5}""")]
     [InlineData("""{"standby_cluster":null,"slots":null,"primary_race_backoff":0,"member_slots_ttl":0}""")]
     public void Do_not_complain_about_what_is_off(string json) => Assert.Empty(Accepted(json).Settings.Unsupported);
@@ -189,12 +254,25 @@ public class Ha_settings
     [InlineData("""{"slots":["x","y"]}""", true)] // likewise
     [InlineData("""{"slots":{"x":{"type":"logical","database":"app"}}}""", true)] // it cannot be made, and may be there
     [InlineData("""{"slots":{"x":{"type":"physical","cluster_type":"standby"}}}""", true)] // a peer may have made it
-    [InlineData("""{"slots":{"x":{"type":"physical","cluster_type":"primary"}},"standby_cluster":{"host":"h"}}""", true)]
+    [InlineData(
+        """{"slots":{"x":{"type":"physical","cluster_type":"primary"}},"standby_cluster":{"host":"h"}}""",
+        true
+    )]
     [InlineData("""{"slots":{"x":{"type":"physical"}}}""", false)]
     [InlineData("{}", false)]
     public void Know_which_slots_an_operator_keeps(string json, bool isKept)
     {
-        var slot = new SlotReading("x", IsPhysical: true, Active: false, default, default, HasXmin: false, null, null, IsLost: false);
+        var slot = new SlotReading(
+            "x",
+            IsPhysical: true,
+            Active: false,
+            default,
+            default,
+            HasXmin: false,
+            null,
+            null,
+            IsLost: false
+        );
         Assert.Equal(isKept, Accepted(json).Settings.KeptSlots.Any(slot.Fits));
     }
 
@@ -202,7 +280,11 @@ public class Ha_settings
     [InlineData("""{"slots":{"x":null}}""", null, null)]
     [InlineData("""{"slots":{"x":{"type":"physical","database":"app"}}}""", null, null)]
     [InlineData("""{"slots":{"x":{"type":"physical","cluster_type":"primary"}}}""", null, null)]
-    [InlineData("""{"slots":{"x":{"type":"physical","cluster_type":"standby"}},"standby_cluster":{"host":"h"}}""", null, null)]
+    [InlineData(
+        """{"slots":{"x":{"type":"physical","cluster_type":"standby"}},"standby_cluster":{"host":"h"}}""",
+        null,
+        null
+    )]
     [InlineData("""{"slots":{"x":{"database":"app","plugin":"pgoutput"}}}""", "app", "pgoutput")]
     [InlineData("""{"slots":{"x":{"type":"logical","database":"app","plugin":"pgoutput"}}}""", "app", "pgoutput")]
     [InlineData("""{"slots":{"y":null},"permanent_slots":{"x":{}}}""", null, null)] // the older name counts
@@ -223,7 +305,9 @@ public class Ha_settings
     }
 
     private static HaSettingsReading.Accepted Accepted(string json) =>
-        Assert.IsType<HaSettingsReading.Accepted>(HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal));
+        Assert.IsType<HaSettingsReading.Accepted>(
+            HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal)
+        );
 
     private static (int, int, int) Seconds(HaSettings settings) =>
         ((int)settings.Ttl.TotalSeconds, (int)settings.LoopWait.TotalSeconds, (int)settings.RetryTimeout.TotalSeconds);
@@ -232,7 +316,11 @@ public class Ha_settings
 public class Tags_as_read
 {
     [Theory]
-    [InlineData("{}", false, 1), InlineData("""{"nofailover":true}""", true, 0), InlineData("""{"nofailover":"yes"}""", true, 0)]
+    [
+        InlineData("{}", false, 1),
+        InlineData("""{"nofailover":true}""", true, 0),
+        InlineData("""{"nofailover":"yes"}""", true, 0)
+    ]
     [InlineData("""{"failover_priority":0}""", true, 0), InlineData("""{"failover_priority":-3}""", true, -3)]
     [InlineData("""{"failover_priority":"5"}""", false, 5), InlineData("""{"failover_priority":"x"}""", false, 1)]
     [InlineData("""{"nofailover":false,"failover_priority":0}""", false, 1)]
@@ -243,19 +331,32 @@ public class Tags_as_read
     {
         var tags = TagsReader.Read(Parse(json));
         Assert.Equal((noFailover, priority), (tags.NoFailover, tags.FailoverPriority));
-        var sync = TagsReader.Read(Parse(json.Replace("nofailover", "nosync", StringComparison.Ordinal)
-            .Replace("failover_priority", "sync_priority", StringComparison.Ordinal)));
+        var sync = TagsReader.Read(
+            Parse(
+                json.Replace("nofailover", "nosync", StringComparison.Ordinal)
+                    .Replace("failover_priority", "sync_priority", StringComparison.Ordinal)
+            )
+        );
         Assert.Equal((noFailover, priority), (sync.NoSync, sync.SyncPriority));
     }
 
     [Theory]
-    [InlineData("""{"clonefrom":false,"nofailover":false,"noloadbalance":false,"nosync":false,"nostream":false}""", "{}")]
-    [InlineData("""{"clonefrom":true,"nofailover":"false","noloadbalance":1,"nosync":"","nostream":0}""",
-        """{"clonefrom":true,"nofailover":"false","noloadbalance":1}""")]
-    [InlineData("""{"nofailover":false,"failover_priority":2,"nosync":false,"sync_priority":null}""",
-        """{"nofailover":false,"failover_priority":2,"nosync":false,"sync_priority":null}""")]
-    [InlineData("""{"datacenter":"dc é","replicatefrom":"","x":false,"n":1.50}""",
-        """{"datacenter":"dc \u00e9","replicatefrom":"","x":false,"n":1.50}""")]
+    [InlineData(
+        """{"clonefrom":false,"nofailover":false,"noloadbalance":false,"nosync":false,"nostream":false}""",
+        "{}"
+    )]
+    [InlineData(
+        """{"clonefrom":true,"nofailover":"false","noloadbalance":1,"nosync":"","nostream":0}""",
+        """{"clonefrom":true,"nofailover":"false","noloadbalance":1}"""
+    )]
+    [InlineData(
+        """{"nofailover":false,"failover_priority":2,"nosync":false,"sync_priority":null}""",
+        """{"nofailover":false,"failover_priority":2,"nosync":false,"sync_priority":null}"""
+    )]
+    [InlineData(
+        """{"datacenter":"dc é","replicatefrom":"","x":false,"n":1.50}""",
+        """{"datacenter":"dc \u00e9","replicatefrom":"","x":false,"n":1.50}"""
+    )]
     public void Are_published_with_the_peers_filter(string json, string published) =>
         Assert.Equal(published, TagsReader.Read(Parse(json)).Json);
 
@@ -282,15 +383,22 @@ public class Tags_as_read
         Assert.Equal(new NodeName("b"), TagsReader.Read(Parse("""{"replicatefrom":"b"}""")).ReplicateFrom);
 
     [Theory]
-    [InlineData("""{"nofailover":true,"failover_priority":1}""",
-        "Conflicting configuration between nofailover: True and failover_priority: 1. Defaulting to nofailover: True")]
-    [InlineData("""{"nosync":false,"sync_priority":0}""",
-        "Conflicting configuration between nosync: False and sync_priority: 0. Defaulting to nosync: False")]
+    [InlineData(
+        """{"nofailover":true,"failover_priority":1}""",
+        "Conflicting configuration between nofailover: True and failover_priority: 1. Defaulting to nofailover: True"
+    )]
+    [InlineData(
+        """{"nosync":false,"sync_priority":0}""",
+        "Conflicting configuration between nosync: False and sync_priority: 0. Defaulting to nosync: False"
+    )]
     public void Tell_when_boolean_and_priority_contradict(string json, string notice) =>
         Assert.Equal([notice], TagsReader.Conflicts(Parse(json)));
 
     [Theory]
-    [InlineData("""{"nofailover":true,"failover_priority":0}"""), InlineData("""{"nofailover":false,"failover_priority":1}""")]
+    [
+        InlineData("""{"nofailover":true,"failover_priority":0}"""),
+        InlineData("""{"nofailover":false,"failover_priority":1}""")
+    ]
     [InlineData("""{"failover_priority":0}"""), InlineData("""{"nofailover":true}""")]
     public void Say_nothing_when_they_agree(string json) => Assert.Empty(TagsReader.Conflicts(Parse(json)));
 

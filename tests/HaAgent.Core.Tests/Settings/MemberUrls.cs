@@ -7,9 +7,13 @@ public class The_URL_of_a_member
     [Theory]
     [InlineData("http://::1:8008/patroni", "http://[::1]:8008/patroni")]
     [InlineData("https://2001:db8::7:8008/patroni", "https://[2001:db8::7]:8008/patroni")]
-    [InlineData("postgres://user@2001:db8:0:0:0:0:0:7:5432/postgres?a=b", "postgres://user@[2001:db8:0:0:0:0:0:7]:5432/postgres?a=b")]
+    [InlineData(
+        "postgres://user@2001:db8:0:0:0:0:0:7:5432/postgres?a=b",
+        "postgres://user@[2001:db8:0:0:0:0:0:7]:5432/postgres?a=b"
+    )]
     [InlineData("http://2001:db8:0:0:0:0:0:7", "http://[2001:db8:0:0:0:0:0:7]")]
-    public void Gets_brackets_around_an_IPv6_address(string written, string expected) => Assert.Equal(expected, MemberUrl.WithBrackets(written));
+    public void Gets_brackets_around_an_IPv6_address(string written, string expected) =>
+        Assert.Equal(expected, MemberUrl.WithBrackets(written));
 
     [Theory]
     [InlineData("http://[::1]:8008/patroni")]

@@ -9,7 +9,11 @@ namespace HaAgent.Core.Tests.Settings;
 /// <summary>What one picture after another makes of times below the peers' minimums. Node a leads, b follows.</summary>
 public class Short_times
 {
-    private static readonly Timing Asked = new(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
+    private static readonly Timing Asked = new(
+        TimeSpan.FromSeconds(5),
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromSeconds(1)
+    );
     private static readonly TimeSpan Longer = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(200);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -25,7 +29,15 @@ public class Short_times
     [Fact]
     public void Wait_by_the_ttl_that_is_in_force_until_then()
     {
-        var first = Leader().Settings(s => s with { Ttl = TimeSpan.FromSeconds(40), Short = Asked with { Ttl = TimeSpan.FromSeconds(40) } }).Then();
+        var first = Leader()
+            .Settings(s =>
+                s with
+                {
+                    Ttl = TimeSpan.FromSeconds(40),
+                    Short = Asked with { Ttl = TimeSpan.FromSeconds(40) },
+                }
+            )
+            .Then();
         Assert.False(first.Then(TimeSpan.FromSeconds(399)).Remembered().InForce);
         Assert.True(first.Then(TimeSpan.FromSeconds(400)).Remembered().InForce);
     }
@@ -41,14 +53,18 @@ public class Short_times
     [Fact]
     public void Are_raised_with_the_first_picture_that_shows_a_member_that_cannot()
     {
-        var joined = InForce().Store(c => c with { Members = [.. c.Members, Given.Member("p", "replica")] }).Then(Second);
+        var joined = InForce()
+            .Store(c => c with { Members = [.. c.Members, Given.Member("p", "replica")] })
+            .Then(Second);
         Assert.Equal((false, new NodeName("p")), (joined.Remembered().InForce, joined.Remembered().Hindrance));
     }
 
     [Fact]
     public void Stay_raised_for_an_hour_and_ten_ttls_after_that_member_was_last_seen()
     {
-        var joined = InForce().Store(c => c with { Members = [.. c.Members, Given.Member("p", "replica")] }).Then(Second);
+        var joined = InForce()
+            .Store(c => c with { Members = [.. c.Members, Given.Member("p", "replica")] })
+            .Then(Second);
         var gone = joined.Store(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "p")] }).Then(Second);
         var remembered = gone.Then(ShortTimes.Remembered - Second);
         Assert.Equal(new NodeName("p"), remembered.Remembered().Hindrance);
@@ -73,7 +89,13 @@ public class Short_times
     {
         var replica = Replica(leaderTtl: null).Then().Then(Wait * 10);
         Assert.False(replica.Remembered().InForce);
-        Assert.True(replica.Store(c => c with { Members = [Able("a") with { ShortTtl = Asked.Ttl }, Able("b")] }).Then(Second).Remembered().InForce);
+        Assert.True(
+            replica
+                .Store(c => c with { Members = [Able("a") with { ShortTtl = Asked.Ttl }, Able("b")] })
+                .Then(Second)
+                .Remembered()
+                .InForce
+        );
         Assert.True(Replica(leaderTtl: Asked.Ttl).Then().Remembered().InForce);
     }
 
@@ -87,14 +109,19 @@ public class Short_times
     [Fact]
     public void Are_not_used_by_a_replica_that_knows_of_a_member_that_cannot_whatever_its_leader_says()
     {
-        var replica = Replica(leaderTtl: Asked.Ttl).Store(c => c with { Members = [.. c.Members, Given.Member("p", "replica")] }).Then();
+        var replica = Replica(leaderTtl: Asked.Ttl)
+            .Store(c => c with { Members = [.. c.Members, Given.Member("p", "replica")] })
+            .Then();
         Assert.False(replica.Remembered().InForce);
     }
 
     [Fact]
     public void Are_given_up_by_a_replica_whose_new_leader_does_not_use_them()
     {
-        var replica = Replica(leaderTtl: Asked.Ttl).Then().LeadBy("c").Store(c => c with { Members = [.. c.Members, Able("c")] });
+        var replica = Replica(leaderTtl: Asked.Ttl)
+            .Then()
+            .LeadBy("c")
+            .Store(c => c with { Members = [.. c.Members, Able("c")] });
         Assert.False(replica.Then(Second).Remembered().InForce);
     }
 
@@ -112,7 +139,11 @@ public class Short_times
         var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null);
         var replica = Replica(leaderTtl: Asked.Ttl).Then().Settings(s => s.With(Asked));
         Assert.Contains("\"ttl\":5", MemberRecordDuty.Json(replica, identity), StringComparison.Ordinal);
-        Assert.DoesNotContain("\"ttl\"", MemberRecordDuty.Json(Replica(leaderTtl: null).Then(), identity), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "\"ttl\"",
+            MemberRecordDuty.Json(Replica(leaderTtl: null).Then(), identity),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -126,7 +157,9 @@ public class Short_times
     public void Must_be_waited_for_anew_when_the_store_was_silent_meanwhile()
     {
         var silent = Leader().Then().StoreSilent().Then(Wait - Second);
-        var answered = silent.With(v => v with { Dcs = new DcsReading.Answered(((NodeView)Leader()).Cluster!, v.At) }).Then(Second);
+        var answered = silent
+            .With(v => v with { Dcs = new DcsReading.Answered(((NodeView)Leader()).Cluster!, v.At) })
+            .Then(Second);
         Assert.False(answered.Then(Wait - Second).Remembered().InForce);
         Assert.True(answered.Then(Wait).Remembered().InForce);
     }
@@ -141,19 +174,33 @@ public class Short_times
 
     private static Given Replica(TimeSpan? leaderTtl) => Of(Given.Replica("b"), leaderTtl);
 
-    private static Given Of(Given given, TimeSpan? leaderTtl) => given
-        .Settings(s => s with { Ttl = Longer, Short = Asked })
-        .Store(c => c with { Members = [Able("a") with { ShortTtl = leaderTtl }, Able("b")] });
+    private static Given Of(Given given, TimeSpan? leaderTtl) =>
+        given
+            .Settings(s => s with { Ttl = Longer, Short = Asked })
+            .Store(c => c with { Members = [Able("a") with { ShortTtl = leaderTtl }, Able("b")] });
 
-    private static Member Able(string name) => Given.Member(name, name == "a" ? "primary" : "replica") with { CanKeepShortTimes = true };
+    private static Member Able(string name) =>
+        Given.Member(name, name == "a" ? "primary" : "replica") with
+        {
+            CanKeepShortTimes = true,
+        };
 }
 
 file static class Steps
 {
     /// <summary>So much later, the same picture taken in again; the one before is left as it was.</summary>
-    public static Given Then(this Given given, TimeSpan later = default) => given.Copy()
-        .With(v => v with { At = v.At + later })
-        .With(v => v with { State = v.State.With(new() { ShortTimes = v.State.Store.ShortTimes.After(v.Cluster, v.Settings, v.Self, v.At) }) });
+    public static Given Then(this Given given, TimeSpan later = default) =>
+        given
+            .Copy()
+            .With(v => v with { At = v.At + later })
+            .With(v =>
+                v with
+                {
+                    State = v.State.With(
+                        new() { ShortTimes = v.State.Store.ShortTimes.After(v.Cluster, v.Settings, v.Self, v.At) }
+                    ),
+                }
+            );
 
     public static ShortTimes Remembered(this Given given) => given.Build().State.Store.ShortTimes;
 }

@@ -53,8 +53,14 @@ internal sealed class Call : ICtlSources
         using var error = new StringWriter();
         using var input = new StringReader(Input);
         var host = new CtlHost(
-            Program, new(input, output, error, OnScreen), Clock, Environment.GetValueOrDefault, Sources ?? this,
-            Sql ?? new ScriptedSql(), Interrupts);
+            Program,
+            new(input, output, error, OnScreen),
+            Clock,
+            Environment.GetValueOrDefault,
+            Sources ?? this,
+            Sql ?? new ScriptedSql(),
+            Interrupts
+        );
         var code = await CtlProgram.RunAsync(words, host).WaitAsync(TestContext.Current.CancellationToken);
         return new(code, output.ToString(), error.ToString());
     }
@@ -62,7 +68,8 @@ internal sealed class Call : ICtlSources
     CtlSettings ICtlSources.LoadSettings(GlobalOptions options, CtlLog log) =>
         CtlSettings.From(JsonNode.Parse(Configuration)!.AsObject(), options.Insecure);
 
-    IClusterStore ICtlSources.Open(CtlSettings settings, string scope) => _clusters.GetValueOrDefault(scope) ?? new StoredCluster();
+    IClusterStore ICtlSources.Open(CtlSettings settings, string scope) =>
+        _clusters.GetValueOrDefault(scope) ?? new StoredCluster();
 }
 
 /// <param name="Code">The exit code.</param>

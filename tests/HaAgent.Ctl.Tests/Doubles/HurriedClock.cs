@@ -11,8 +11,14 @@ internal sealed class HurriedClock : TimeProvider
     public override TimeZoneInfo LocalTimeZone { get; } =
         TimeZoneInfo.CreateCustomTimeZone("test", TimeSpan.FromHours(-3), "test", "test");
 
-    public override DateTimeOffset GetUtcNow() => new DateTimeOffset(2023, 9, 13, 20, 30, 15, TimeSpan.Zero).AddTicks(1234567);
+    public override DateTimeOffset GetUtcNow() =>
+        new DateTimeOffset(2023, 9, 13, 20, 30, 15, TimeSpan.Zero).AddTicks(1234567);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        base.CreateTimer(callback, state, dueTime > TimeSpan.Zero && dueTime <= Hurried ? TimeSpan.FromTicks(1) : dueTime, period);
+        base.CreateTimer(
+            callback,
+            state,
+            dueTime > TimeSpan.Zero && dueTime <= Hurried ? TimeSpan.FromTicks(1) : dueTime,
+            period
+        );
 }

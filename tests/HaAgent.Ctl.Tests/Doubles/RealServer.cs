@@ -35,22 +35,59 @@ public sealed class RealServer : SharedServer<ChildProcess>, IAsyncLifetime
         var initdb = await Command.RunAsync(
             Program("initdb"),
             [
-                "--pgdata", _folder.File("data"), "--username", "postgres", "--auth-local", "trust", "--auth-host", "scram-sha-256",
-                "--pwfile", passwordFile, "--no-sync", "--encoding", "UTF8", "--locale", "C",
+                "--pgdata",
+                _folder.File("data"),
+                "--username",
+                "postgres",
+                "--auth-local",
+                "trust",
+                "--auth-host",
+                "scram-sha-256",
+                "--pwfile",
+                passwordFile,
+                "--no-sync",
+                "--encoding",
+                "UTF8",
+                "--locale",
+                "C",
             ],
-            Soon, unprivileged: true);
+            Soon,
+            unprivileged: true
+        );
         initdb.OrThrow();
         var port = Port.ToString(CultureInfo.InvariantCulture);
-        return ChildProcess.Start(new(
-            Program("postgres"),
-            ["-D", _folder.File("data"), "-p", port, "-k", _folder.Path, "-c", "listen_addresses=127.0.0.1", "-c", "fsync=off", "-c", "shared_buffers=16MB"])
-        {
-            LogFile = _folder.File("log"),
-        });
+        return ChildProcess.Start(
+            new(
+                Program("postgres"),
+                [
+                    "-D",
+                    _folder.File("data"),
+                    "-p",
+                    port,
+                    "-k",
+                    _folder.Path,
+                    "-c",
+                    "listen_addresses=127.0.0.1",
+                    "-c",
+                    "fsync=off",
+                    "-c",
+                    "shared_buffers=16MB",
+                ]
+            )
+            {
+                LogFile = _folder.File("log"),
+            }
+        );
     }
 
     private async Task<bool> IsReadyAsync() =>
-        (await Command.RunAsync(Program("pg_isready"), ["-h", "127.0.0.1", "-p", Port.ToString(CultureInfo.InvariantCulture)], Soon)).ExitCode == 0;
+        (
+            await Command.RunAsync(
+                Program("pg_isready"),
+                ["-h", "127.0.0.1", "-p", Port.ToString(CultureInfo.InvariantCulture)],
+                Soon
+            )
+        ).ExitCode == 0;
 
     private static string Program(string name) => Path.Combine(PostgresInstallation.BinDirectory, name);
 }

@@ -20,9 +20,7 @@ internal sealed class RestMember : IAsyncDisposable
     private readonly Task _serving;
 
     public RestMember(params (int Code, string Body)[] answers)
-        : this(certificate: null, answers)
-    {
-    }
+        : this(certificate: null, answers) { }
 
     /// <param name="certificate">With its key; null: plain HTTP.</param>
     public RestMember(X509Certificate2? certificate, params (int Code, string Body)[] answers)
@@ -31,7 +29,10 @@ internal sealed class RestMember : IAsyncDisposable
         _answers = new(answers);
         _listener.Start();
         var scheme = certificate is null ? "http" : "https";
-        Url = string.Create(CultureInfo.InvariantCulture, $"{scheme}://127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}");
+        Url = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{scheme}://127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}"
+        );
         _serving = ServeAsync();
     }
 
@@ -69,7 +70,12 @@ internal sealed class RestMember : IAsyncDisposable
                 await using var stream = await SecuredAsync(client.GetStream());
                 await AnswerAsync(stream);
             }
-            catch (Exception end) when (end is OperationCanceledException or IOException or System.Security.Authentication.AuthenticationException)
+            catch (Exception end)
+                when (end
+                        is OperationCanceledException
+                            or IOException
+                            or System.Security.Authentication.AuthenticationException
+                )
             {
                 // The test is over, or the client did not like the certificate.
             }
@@ -97,7 +103,8 @@ internal sealed class RestMember : IAsyncDisposable
     private bool NoteClient(object sender, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
     {
         ClientCertificates.Add(shown?.Subject);
-        const SslPolicyErrors Fine = SslPolicyErrors.RemoteCertificateNotAvailable | SslPolicyErrors.RemoteCertificateChainErrors;
+        const SslPolicyErrors Fine =
+            SslPolicyErrors.RemoteCertificateNotAvailable | SslPolicyErrors.RemoteCertificateChainErrors;
         return (errors & ~Fine) == SslPolicyErrors.None;
     }
 
@@ -133,7 +140,9 @@ internal sealed class RestMember : IAsyncDisposable
         var (code, text) = _answers.Count > 0 ? _answers.Dequeue() : (500, "not expected");
         var bytes = Encoding.UTF8.GetBytes(text);
         var head = string.Create(
-            CultureInfo.InvariantCulture, $"HTTP/1.1 {code} x\r\nContent-Length: {bytes.Length}\r\nConnection: close\r\n\r\n");
+            CultureInfo.InvariantCulture,
+            $"HTTP/1.1 {code} x\r\nContent-Length: {bytes.Length}\r\nConnection: close\r\n\r\n"
+        );
         await stream.WriteAsync((byte[])[.. Encoding.ASCII.GetBytes(head), .. bytes], _end.Token);
     }
 }

@@ -52,8 +52,11 @@ internal sealed class StoredCluster : IClusterStore
         }
 
         Reads++;
-        return Task.FromResult(ClusterStateParser.Parse(
-            _keys.Select(key => (key.Key, key.Value.Value, key.Value.Revision, key.Value.Revision, Lease: 1L))));
+        return Task.FromResult(
+            ClusterStateParser.Parse(
+                _keys.Select(key => (key.Key, key.Value.Value, key.Value.Revision, key.Value.Revision, Lease: 1L))
+            )
+        );
     }
 
     public Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken stop)

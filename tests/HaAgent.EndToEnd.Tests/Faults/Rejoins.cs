@@ -15,8 +15,18 @@ public class Rejoins : ClusterTest, IAsyncLifetime
     private static readonly LeaderFault[] Faults =
     [
         .. LeaderFault.All.Where(fault => fault.Name != "etcd loses its majority"), // after which nobody is to come back
-        new("the host is lost for two promotions", scene => scene.Leader.LoseHostAsync(), TwoPromotionsAsync, scene => LeaderFault.Done(() => scene.Leader.Start())),
-        new("the disk is full", FillAsync, scene => scene.Cluster.WaitForLeaderAsync(Patience, otherThan: scene.Leader), scene => LeaderFault.Done(scene.Cluster.VolumeOf(scene.Leader).Free)),
+        new(
+            "the host is lost for two promotions",
+            scene => scene.Leader.LoseHostAsync(),
+            TwoPromotionsAsync,
+            scene => LeaderFault.Done(() => scene.Leader.Start())
+        ),
+        new(
+            "the disk is full",
+            FillAsync,
+            scene => scene.Cluster.WaitForLeaderAsync(Patience, otherThan: scene.Leader),
+            scene => LeaderFault.Done(scene.Cluster.VolumeOf(scene.Leader).Free)
+        ),
     ];
 
     private TestNetwork? _network;
@@ -26,9 +36,18 @@ public class Rejoins : ClusterTest, IAsyncLifetime
     public async Task Need_nobody_s_hand()
     {
         _network = await TestNetwork.CreateAsync(["a", "b", "c"]);
-        await StartAsync(new ClusterOptions { Network = _network, EtcdMembers = 3, VolumeMebibytes = 800 });
+        await StartAsync(
+            new ClusterOptions
+            {
+                Network = _network,
+                EtcdMembers = 3,
+                VolumeMebibytes = 800,
+            }
+        );
         await using var writer = Cluster.StartWriter(Pace);
-        foreach (var fault in LeaderFault.Draw(Faults, count: Acknowledged_rows.Wanted[0], seed: Acknowledged_rows.Wanted[1]))
+        foreach (
+            var fault in LeaderFault.Draw(Faults, count: Acknowledged_rows.Wanted[0], seed: Acknowledged_rows.Wanted[1])
+        )
         {
             await writer.NextAcknowledgementAsync(Patience);
             var scene = new Scene(Cluster, _network, await Cluster.WaitForLeaderAsync(Soon));
@@ -37,7 +56,12 @@ public class Rejoins : ClusterTest, IAsyncLifetime
             var began = TimeProvider.System.GetTimestamp();
             await fault.End(scene);
             await Cluster.WaitForReplicasAsync(2, Patience);
-            FigureTable.Add($"rejoin after: {fault.Name}", 1, $"{TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s until all stream", "printed only");
+            FigureTable.Add(
+                $"rejoin after: {fault.Name}",
+                1,
+                $"{TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s until all stream",
+                "printed only"
+            );
         }
 
         await AssertOneWriterAtMostAsync();

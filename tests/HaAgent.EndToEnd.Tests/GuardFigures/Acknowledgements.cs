@@ -41,13 +41,14 @@ internal sealed class Acknowledgements : IDisposable
         set => _dense = value;
     }
 
-    private TimeSpan Pace => (_dense, _anew) switch
-    {
-        (true, false) => TimeSpan.FromMilliseconds(3),
-        (true, true) => TimeSpan.FromMilliseconds(20), // each is a process of the server
-        (false, false) => TimeSpan.FromMilliseconds(50),
-        (false, true) => TimeSpan.FromMilliseconds(500),
-    };
+    private TimeSpan Pace =>
+        (_dense, _anew) switch
+        {
+            (true, false) => TimeSpan.FromMilliseconds(3),
+            (true, true) => TimeSpan.FromMilliseconds(20), // each is a process of the server
+            (false, false) => TimeSpan.FromMilliseconds(50),
+            (false, true) => TimeSpan.FromMilliseconds(500),
+        };
 
     /// <summary>Those that were sent since then (nanoseconds of CLOCK_BOOTTIME), in order.</summary>
     public IReadOnlyList<WitnessedWrite> Since(long instant)
@@ -93,8 +94,7 @@ internal sealed class Acknowledgements : IDisposable
                 {
                     WriteOnce(insert);
                     _stop.Wait(Pace);
-                }
-                while (!_anew && !_stop.IsSet);
+                } while (!_anew && !_stop.IsSet);
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
             {
@@ -115,7 +115,8 @@ internal sealed class Acknowledgements : IDisposable
                 _writes.Add(write);
             }
         }
-        catch (PostgresException e) when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
+        catch (PostgresException e)
+            when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
             // A replica, which one of the two should be.
         }

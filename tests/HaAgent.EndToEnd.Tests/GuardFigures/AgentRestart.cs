@@ -18,13 +18,16 @@ internal sealed record AgentRestart(TimeSpan Took, TimeSpan Left, bool Fired, bo
         await Eventually.HoldsAsync(
             $"the new agent of {leader.Name} leads, with a deadline of its own, or another node does",
             Squad.Patience,
-            async () => (squad.Watch.Word(leader).Deadline > lease.GuardAt && await leader.Rest.CheckAsync("/primary") == 200)
-                || squad.First(squad.Other(leader), began) is not null);
+            async () =>
+                (squad.Watch.Word(leader).Deadline > lease.GuardAt && await leader.Rest.CheckAsync("/primary") == 200)
+                || squad.First(squad.Other(leader), began) is not null
+        );
         var now = Boottime.Now;
         return new(
             Boottime.Span(now - began),
             Boottime.Span(lease.GuardAt - now),
             squad.Watch.Firings(leader) > firings || log.Firings().Count > 0,
-            leader.PostmasterPid() == postmaster);
+            leader.PostmasterPid() == postmaster
+        );
     }
 }

@@ -13,8 +13,10 @@ internal static class Boottime
     public static TimeSpan Span(long nanoseconds) => TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
 
     /// <summary>Returns at <paramref name="instant"/> or a little later; how much later is for the caller to look at.</summary>
-    public static Task ReachedAsync(long instant) => Eventually.HoldsAsync(
-        "an instant is reached",
-        TimeSpan.FromTicks(Math.Max(0, Span(instant - Now).Ticks)) + TimeSpan.FromSeconds(60),
-        () => Now >= instant);
+    public static Task ReachedAsync(long instant) =>
+        Eventually.HoldsAsync(
+            "an instant is reached",
+            TimeSpan.FromTicks(Math.Max(0, Span(instant - Now).Ticks)) + TimeSpan.FromSeconds(60),
+            () => Now >= instant
+        );
 }

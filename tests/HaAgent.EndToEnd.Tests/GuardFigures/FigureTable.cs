@@ -15,7 +15,7 @@ internal static class FigureTable
 
     public static void Add(string what, int rounds, string value, string limit)
     {
-        var line = $"{what,-66} {rounds,4}  {value} ({limit})";
+        var line = $"{what, -66} {rounds, 4}  {value} ({limit})";
         Console.WriteLine(line);
         Measured.Append("figures.txt", line);
     }
@@ -25,7 +25,8 @@ internal static class FigureTable
         var sorted = values.Order().ToArray();
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"min {Seconds(sorted[0])}  p50 {Seconds(Rank(sorted, 0.50))}  p99 {Seconds(Rank(sorted, 0.99))}  max {Seconds(sorted[^1])} s");
+            $"min {Seconds(sorted[0])}  p50 {Seconds(Rank(sorted, 0.50))}  p99 {Seconds(Rank(sorted, 0.99))}  max {Seconds(sorted[^1])} s"
+        );
     }
 
     /// <summary>The smallest value that so much of all does not exceed.</summary>

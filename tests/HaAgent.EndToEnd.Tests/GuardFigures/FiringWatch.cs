@@ -34,7 +34,8 @@ internal sealed class FiringWatch : IDisposable
     public Lease Lease(AgentProcess node)
     {
         var word = Word(node);
-        var guardAt = word.Deadline ?? throw new InvalidOperationException($"The word of {node.Name} says {word.State}.");
+        var guardAt = word.Deadline
+            ?? throw new InvalidOperationException($"The word of {node.Name} says {word.State}.");
         return new(guardAt, guardAt + word.Margin);
     }
 

@@ -37,23 +37,25 @@ public sealed class Fleet : IAsyncDisposable
         var squads = _clusters.ConvertAll(cluster => new Squad(cluster));
         try
         {
-            await Task.WhenAll(squads.Select(async squad =>
-            {
-                for (int index; (index = Interlocked.Increment(ref taken) - 1) < count;)
+            await Task.WhenAll(
+                squads.Select(async squad =>
                 {
-                    T? result;
-                    while ((result = await round(squad, index)) is null)
+                    for (int index; (index = Interlocked.Increment(ref taken) - 1) < count; )
                     {
-                        Assert.InRange(Interlocked.Increment(ref voided), 0, count);
-                    }
+                        T? result;
+                        while ((result = await round(squad, index)) is null)
+                        {
+                            Assert.InRange(Interlocked.Increment(ref voided), 0, count);
+                        }
 
-                    Measured.Append("rounds.txt", $"{squad.Cluster.Scope} {result}"); // an hour's work is not lost with the process
-                    lock (results)
-                    {
-                        results.Add(result);
+                        Measured.Append("rounds.txt", $"{squad.Cluster.Scope} {result}"); // an hour's work is not lost with the process
+                        lock (results)
+                        {
+                            results.Add(result);
+                        }
                     }
-                }
-            }));
+                })
+            );
             Assert.Empty(squads.SelectMany(squad => squad.SecondWriters()));
             return voided;
         }
@@ -76,15 +78,17 @@ public sealed class Fleet : IAsyncDisposable
 
     private async Task StartClusterAsync(int index)
     {
-        var cluster = await TestCluster.StartAsync(new ClusterOptions
-        {
-            Scope = $"fleet{index}",
-            Nodes = 2,
-            Store = _store,
-            Witness = false, // either server has its own clients, who are dated by the guard's clock
-            LoopWaitSeconds = 1 + (index % 5),
-            RetryTimeoutSeconds = 3 + (index % 3),
-        });
+        var cluster = await TestCluster.StartAsync(
+            new ClusterOptions
+            {
+                Scope = $"fleet{index}",
+                Nodes = 2,
+                Store = _store,
+                Witness = false, // either server has its own clients, who are dated by the guard's clock
+                LoopWaitSeconds = 1 + (index % 5),
+                RetryTimeoutSeconds = 3 + (index % 3),
+            }
+        );
         lock (_clusters)
         {
             _clusters.Add(cluster);

@@ -11,10 +11,9 @@ internal static class Freezing
     public static async Task StopAsync(AgentProcess node)
     {
         LinuxProcesses.Send(node.Agent.Pid, Signal.Stop);
-        await Eventually.HoldsAsync(
-            $"the agent of {node.Name} stands still",
-            Squad.Patience,
-            () => Directory.EnumerateDirectories($"/proc/{node.Agent.Pid}/task").All(StandsStill));
+        await Eventually.HoldsAsync($"the agent of {node.Name} stands still", Squad.Patience, () =>
+            Directory.EnumerateDirectories($"/proc/{node.Agent.Pid}/task").All(StandsStill)
+        );
     }
 
     /// <summary>By the state in proc(5), which comes after the name in parentheses.</summary>

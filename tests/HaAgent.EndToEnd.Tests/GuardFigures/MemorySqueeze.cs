@@ -47,7 +47,9 @@ internal sealed class MemorySqueeze : IAsyncDisposable
     {
         foreach (var file in AgentBinaries.FilesOfProgram(program))
         {
-            (await Command.RunAsync("dd", [$"if={file}", "iflag=nocache", "count=0"], TimeSpan.FromSeconds(30))).OrThrow();
+            (
+                await Command.RunAsync("dd", [$"if={file}", "iflag=nocache", "count=0"], TimeSpan.FromSeconds(30))
+            ).OrThrow();
         }
     }
 
@@ -57,21 +59,25 @@ internal sealed class MemorySqueeze : IAsyncDisposable
         Write("memory.limit_in_bytes", Needed() + spare);
 
         // It joins the group by itself, and before it writes the file: that is to be the group's.
-        const string Script = "echo $$ >\"$1\" && head -c \"$2\" /dev/zero >\"$0\" && while :; do cat \"$0\" >/dev/null; done";
+        const string Script =
+            "echo $$ >\"$1\" && head -c \"$2\" /dev/zero >\"$0\" && while :; do cat \"$0\" >/dev/null; done";
         var file = Path.Combine(folder, "squeeze");
-        _reader = ChildProcess.Start(new ChildProcessSpec(
-            "/bin/sh", ["-c", Script, file, Path.Combine(_folder, "cgroup.procs"), FileSize])
-        {
-            LogFile = file + ".log",
-            Unprivileged = false,
-        });
+        _reader = ChildProcess.Start(
+            new ChildProcessSpec("/bin/sh", ["-c", Script, file, Path.Combine(_folder, "cgroup.procs"), FileSize])
+            {
+                LogFile = file + ".log",
+                Unprivileged = false,
+            }
+        );
     }
 
     /// <summary>What the kernel counted: the limit, how often it was reached, and pages of files that had to be read again.</summary>
-    public string Report() => string.Create(
-        CultureInfo.InvariantCulture,
-        $"memory limited to {Read("memory.limit_in_bytes") >> 20} MiB, limit reached {LimitReached()} times, "
-            + $"{Statistic("total_pgmajfault")} major page faults, {Entry("memory.oom_control", "oom_kill")} processes ended for want of memory");
+    public string Report() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"memory limited to {Read("memory.limit_in_bytes") >> 20} MiB, limit reached {LimitReached()} times, "
+                + $"{Statistic("total_pgmajfault")} major page faults, {Entry("memory.oom_control", "oom_kill")} processes ended for want of memory"
+        );
 
     /// <summary>How often something had to be thrown out, or could not be.</summary>
     public long LimitReached() => Read("memory.failcnt");
@@ -108,9 +114,10 @@ internal sealed class MemorySqueeze : IAsyncDisposable
 
     private long Statistic(string name) => Entry("memory.stat", name);
 
-    private long Entry(string file, string name) => File.ReadLines(Path.Combine(_folder, file))
-        .Select(line => line.Split(' '))
-        .Where(words => words[0] == name)
-        .Select(words => long.Parse(words[1], CultureInfo.InvariantCulture))
-        .FirstOrDefault();
+    private long Entry(string file, string name) =>
+        File.ReadLines(Path.Combine(_folder, file))
+            .Select(line => line.Split(' '))
+            .Where(words => words[0] == name)
+            .Select(words => long.Parse(words[1], CultureInfo.InvariantCulture))
+            .FirstOrDefault();
 }

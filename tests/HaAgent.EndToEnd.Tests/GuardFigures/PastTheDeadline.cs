@@ -16,7 +16,8 @@ internal sealed record PastTheDeadline(
     TimeSpan AfterAnew,
     TimeSpan Handover,
     TimeSpan FirstNew,
-    Firing Fired)
+    Firing Fired
+)
 {
     public TimeSpan Left => AfterOpen < AfterAnew ? AfterOpen : AfterAnew;
 
@@ -31,8 +32,9 @@ internal sealed record PastTheDeadline(
         await Boottime.ReachedAsync(lease.GuardAt - (2 * Boottime.Second));
         squad.Dense = true;
         var successor = squad.Other(old);
-        var first = await Eventually.YieldsAsync(
-            $"{successor.Name} acknowledges a write", Squad.Patience, () => Task.FromResult(squad.First(successor, began)));
+        var first = await Eventually.YieldsAsync($"{successor.Name} acknowledges a write", Squad.Patience, () =>
+            Task.FromResult(squad.First(successor, began))
+        );
         squad.Dense = false;
 
         if (kill)
@@ -53,7 +55,8 @@ internal sealed record PastTheDeadline(
             Boottime.Span(lease.End - anew),
             Boottime.Span(first.SentAt - Math.Max(open, anew)),
             Boottime.Span(first.SentAt - lease.End),
-            Assert.Single(log.Firings()));
+            Assert.Single(log.Firings())
+        );
     }
 
     private static async Task HoldAsync(AgentProcess node, bool kill)

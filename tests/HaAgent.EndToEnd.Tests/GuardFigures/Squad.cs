@@ -9,8 +9,14 @@ internal sealed class Squad(TestCluster cluster) : IDisposable
     /// <summary>Several clusters share two processors: how long something takes is no figure here, except where it is dated.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(180);
 
-    private readonly List<Acknowledgements> _open = [.. cluster.Nodes.Select(node => new Acknowledgements(node, anew: false))];
-    private readonly List<Acknowledgements> _anew = [.. cluster.Nodes.Select(node => new Acknowledgements(node, anew: true))];
+    private readonly List<Acknowledgements> _open =
+    [
+        .. cluster.Nodes.Select(node => new Acknowledgements(node, anew: false)),
+    ];
+    private readonly List<Acknowledgements> _anew =
+    [
+        .. cluster.Nodes.Select(node => new Acknowledgements(node, anew: true)),
+    ];
     private readonly FiringWatch _watch = new(cluster.Nodes);
 
     public TestCluster Cluster => cluster;
@@ -32,10 +38,9 @@ internal sealed class Squad(TestCluster cluster) : IDisposable
         await cluster.WaitForReplicasAsync(1, Patience);
         var leader = await cluster.WaitForLeaderAsync(Patience);
         var now = Boottime.Now;
-        await Eventually.HoldsAsync(
-            $"both clients write to {leader.Name}",
-            Patience,
-            () => Latest(_open, leader, now) is not null && Latest(_anew, leader, now) is not null);
+        await Eventually.HoldsAsync($"both clients write to {leader.Name}", Patience, () =>
+            Latest(_open, leader, now) is not null && Latest(_anew, leader, now) is not null
+        );
         return leader;
     }
 
@@ -45,11 +50,15 @@ internal sealed class Squad(TestCluster cluster) : IDisposable
 
     /// <summary>The first write that this server acknowledged since then, to whichever client.</summary>
     public WitnessedWrite? First(AgentProcess node, long since) =>
-        All.Where(client => client.Node == node).SelectMany(client => client.Since(since).Take(1)).MinBy(write => write.SentAt);
+        All.Where(client => client.Node == node)
+            .SelectMany(client => client.Since(since).Take(1))
+            .MinBy(write => write.SentAt);
 
     /// <summary>Proofs of two writable servers, as sentences.</summary>
-    public IReadOnlyList<string> SecondWriters() => WriterWitness.ViolationsIn(
-        [.. All.SelectMany(client => client.Since(0)).OrderBy(write => write.AcknowledgedAt)]);
+    public IReadOnlyList<string> SecondWriters() =>
+        WriterWitness.ViolationsIn([
+            .. All.SelectMany(client => client.Since(0)).OrderBy(write => write.AcknowledgedAt),
+        ]);
 
     public void Dispose()
     {

@@ -41,10 +41,16 @@ public class The_lease_guard_on_a_busy_machine : ClusterTest
         var squeeze = memory?.Report() ?? "memory not short: no control group could be made";
         var firings = Cluster.Nodes.Sum(watch.Firings) + log.Firings().Count;
         var rows = writer.Acknowledged.Count;
-        var what = $"{2 * Environment.ProcessorCount} busy loops on {Environment.ProcessorCount} processors, {Counts.Wanted.BusySeconds} s: ";
+        var what =
+            $"{2 * Environment.ProcessorCount} busy loops on {Environment.ProcessorCount} processors, {Counts.Wanted.BusySeconds} s: ";
         FigureTable.Count(what + "firings", 1, firings, $"limit 0; {squeeze}");
         FigureTable.Add(what + "fences", 1, log.Fences() is { Length: > 0 } fences ? fences : "none", "no limit");
-        FigureTable.Add(what + "primary kept", 1, leader.PostmasterPid() == postmaster ? "yes" : "no", $"{rows} rows written");
+        FigureTable.Add(
+            what + "primary kept",
+            1,
+            leader.PostmasterPid() == postmaster ? "yes" : "no",
+            $"{rows} rows written"
+        );
         FigureTable.Distribution(what + "least time to the deadline", [watch.LeastLeft(leader)], "limit above 0");
         Assert.Equal(0, firings);
         await AssertNothingLostAsync(writer, Cluster.Nodes);

@@ -10,7 +10,14 @@ namespace HaAgent.EndToEnd.Tests.GuardFigures;
 /// <param name="FencedAfter">How long that took, from the order on.</param>
 /// <param name="Left">From the latest write that the server acknowledged before the lease's end until that; where another leads now.</param>
 internal sealed record UpToTheDeadline(
-    TimeSpan Late, bool Fired, bool Kept, bool SameLeader, string Fences, TimeSpan? FencedAfter, TimeSpan? Left)
+    TimeSpan Late,
+    bool Fired,
+    bool Kept,
+    bool SameLeader,
+    string Fences,
+    TimeSpan? FencedAfter,
+    TimeSpan? Left
+)
 {
     /// <summary>Less than this says that the agent itself was late to begin.</summary>
     private static readonly TimeSpan FairTry = TimeSpan.FromMilliseconds(300);
@@ -40,13 +47,16 @@ internal sealed record UpToTheDeadline(
         var kept = old.PostmasterPid() == postmaster && await old.IsWritableAsync();
         var leader = await squad.SettledAsync();
         var latest = squad.Latest(old, began);
-        return late > TooLate ? null : new(
-            late,
-            squad.Watch.Firings(old) > firings || log.Firings().Count > 0,
-            kept,
-            leader == old,
-            log.Fences(),
-            log.FencedAfter(),
-            leader == old ? null : Boottime.Span(lease.End - Math.Max(latest.Open ?? 0, latest.Anew ?? 0)));
+        return late > TooLate
+            ? null
+            : new(
+                late,
+                squad.Watch.Firings(old) > firings || log.Firings().Count > 0,
+                kept,
+                leader == old,
+                log.Fences(),
+                log.FencedAfter(),
+                leader == old ? null : Boottime.Span(lease.End - Math.Max(latest.Open ?? 0, latest.Anew ?? 0))
+            );
     }
 }

@@ -23,7 +23,10 @@ public class Contradictions(OperatedCluster operated) : OperatorTest(operated)
         Hold(Leader, "walwriter");
         var first = SwitchAsync(Other.Name);
         await IsInStateAsync(Leader, "stopping");
-        Assert.Equal((503, "switchover: demote already in progress"), Told(await Leader.Rest.PostAsync("/restart", [])));
+        Assert.Equal(
+            (503, "switchover: demote already in progress"),
+            Told(await Leader.Rest.PostAsync("/restart", []))
+        );
         Assert.Equal((503, "switchover: demote already in progress"), await SwitchAsync(Replica.Name));
         LetGo();
         Assert.Equal((200, $"Successfully switched over to \"{Other.Name}\""), await first);
@@ -64,7 +67,11 @@ public class Contradictions(OperatedCluster operated) : OperatorTest(operated)
         LetGo();
         Assert.Equal((200, "restarted successfully"), Told(await restarting));
         Assert.Equal((200, $"Successfully switched over to \"{Other.Name}\""), await switching);
-        Assert.DoesNotContain("no candidate confirmed", await File.ReadAllTextAsync(Leader.LogFile), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "no candidate confirmed",
+            await File.ReadAllTextAsync(Leader.LogFile),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -78,9 +85,15 @@ public class Contradictions(OperatedCluster operated) : OperatorTest(operated)
         Assert.Equal((200, "restarted successfully"), Told(await restarting));
         await Cluster.WaitUntilStreamingAsync(Replica, Patience);
 
-        Assert.Equal((200, "reinitialize started"), Told(await HoldCopyAsync(Replica, () => Replica.Rest.PostAsync("/reinitialize", []))));
+        Assert.Equal(
+            (200, "reinitialize started"),
+            Told(await HoldCopyAsync(Replica, () => Replica.Rest.PostAsync("/reinitialize", [])))
+        );
         Assert.Equal((503, "reinitialize already in progress"), Told(await Replica.Rest.PostAsync("/restart", [])));
-        Assert.Equal((503, "reinitialize already in progress"), Told(await Replica.Rest.PostAsync("/reinitialize", [])));
+        Assert.Equal(
+            (503, "reinitialize already in progress"),
+            Told(await Replica.Rest.PostAsync("/reinitialize", []))
+        );
         LetGo();
         await Cluster.WaitUntilStreamingAsync(Replica, Patience);
     }
@@ -95,5 +108,6 @@ public class Contradictions(OperatedCluster operated) : OperatorTest(operated)
         await PublishesAsync(Other, "is paused", p => (bool?)p["pause"] == true);
     }
 
-    private async Task ResumeAsync() => Says("Success: cluster management is resumed", await SaysAsync(0, "resume", "--wait"));
+    private async Task ResumeAsync() =>
+        Says("Success: cluster management is resumed", await SaysAsync(0, "resume", "--wait"));
 }

@@ -29,7 +29,9 @@ public class Copying(OperatedCluster operated) : OperatorTest(operated)
     public async Task Is_not_begun_again_by_who_says_no_and_goes_on_when_the_operator_leaves()
     {
         var mark = await MarkAsync();
-        await using var waiting = await HoldCopyAsync(Replica, () => Task.FromResult(Cluster.Ctl.Start("reinit", Scope, Replica.Name, "--force", "--wait")));
+        await using var waiting = await HoldCopyAsync(Replica, () =>
+            Task.FromResult(Cluster.Ctl.Start("reinit", Scope, Replica.Name, "--force", "--wait"))
+        );
         await waiting.HearsAsync($"Waiting for reinitialize to complete on: {Replica.Name}", Soon);
         var again = await AnsweredAsync("y\nn\n", 0, "reinit", Scope, Replica.Name);
         Says("(reinitialize already in progress)", again);
@@ -43,7 +45,9 @@ public class Copying(OperatedCluster operated) : OperatorTest(operated)
     [Fact]
     public async Task Is_ended_by_the_next_agent_when_this_one_dies()
     {
-        await using var waiting = await HoldCopyAsync(Replica, () => Task.FromResult(Cluster.Ctl.Start("reinit", Scope, Replica.Name, "--force", "--wait")));
+        await using var waiting = await HoldCopyAsync(Replica, () =>
+            Task.FromResult(Cluster.Ctl.Start("reinit", Scope, Replica.Name, "--force", "--wait"))
+        );
         await waiting.HearsAsync("Waiting for", Soon);
         await Replica.KillAgentAsync();
         Replica.Start(); // what the dead one had begun is in its way, and stopped

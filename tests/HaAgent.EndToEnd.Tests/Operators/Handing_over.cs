@@ -8,10 +8,16 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
     [Fact]
     public async Task Goes_to_who_was_named()
     {
-        Says($"Successfully switched over to \"{Other.Name}\"", await SaysAsync(0, "switchover", "--candidate", Other.Name, "--force"));
+        Says(
+            $"Successfully switched over to \"{Other.Name}\"",
+            await SaysAsync(0, "switchover", "--candidate", Other.Name, "--force")
+        );
         await Cluster.WaitForLeaderAsync(Other, Soon);
         await Cluster.WaitForReplicasAsync(2, Patience);
-        Says($"Successfully failed over to \"{Leader.Name}\"", await SaysAsync(0, "failover", "--candidate", Leader.Name, "--force"));
+        Says(
+            $"Successfully failed over to \"{Leader.Name}\"",
+            await SaysAsync(0, "failover", "--candidate", Leader.Name, "--force")
+        );
         await Cluster.WaitForLeaderAsync(Leader, Soon);
         Says("no recovery target specified", await SaysAsync(0, "history"));
     }
@@ -20,15 +26,29 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
     public async Task Is_refused_before_anything_stops()
     {
         var before = Leader.PostmasterPid();
-        Says($"Error: Member {Replica.Name} is not the leader of cluster {Scope}", await SaysAsync(1, "switchover", "--leader", Replica.Name, "--force"));
-        Says($"Error: Member {Leader.Name} is already the leader of cluster {Scope}", await SaysAsync(1, "switchover", "--candidate", Leader.Name, "--force"));
+        Says(
+            $"Error: Member {Replica.Name} is not the leader of cluster {Scope}",
+            await SaysAsync(1, "switchover", "--leader", Replica.Name, "--force")
+        );
+        Says(
+            $"Error: Member {Leader.Name} is already the leader of cluster {Scope}",
+            await SaysAsync(1, "switchover", "--candidate", Leader.Name, "--force")
+        );
         Says("Error: Member nobody does not exist", await SaysAsync(1, "failover", "--candidate", "nobody", "--force"));
-        Says("Error: Failover could be performed only to a specific candidate", await SaysAsync(1, "failover", "--force"));
+        Says(
+            "Error: Failover could be performed only to a specific candidate",
+            await SaysAsync(1, "failover", "--force")
+        );
         Says("Error: Cluster is already in the required state", await SaysAsync(1, "promote-cluster", "--force"));
-        Says("Error: At least --host, --port or --restore-command should be specified", await SaysAsync(1, "demote-cluster", "--force"));
+        Says(
+            "Error: At least --host, --port or --restore-command should be specified",
+            await SaysAsync(1, "demote-cluster", "--force")
+        );
         await Replica.KillAgentAsync(); // its server streams on, but nobody would promote it
-        Says("Switchover failed, details: 412, switchover is not possible: no good candidates have been found",
-            await SaysAsync(0, "switchover", "--candidate", Replica.Name, "--force"));
+        Says(
+            "Switchover failed, details: 412, switchover is not possible: no good candidates have been found",
+            await SaysAsync(0, "switchover", "--candidate", Replica.Name, "--force")
+        );
         Replica.Start();
         Assert.Equal(before, Leader.PostmasterPid());
     }
@@ -38,7 +58,10 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
     {
         await using (var asked = Cluster.Ctl.Start("failover", "--candidate", Other.Name))
         {
-            await asked.HearsAsync($"Are you sure you want to failover cluster {Scope}, demoting current leader {Leader.Name}? [y/N]: ", Soon);
+            await asked.HearsAsync(
+                $"Are you sure you want to failover cluster {Scope}, demoting current leader {Leader.Name}? [y/N]: ",
+                Soon
+            );
             await InterruptAsync(asked);
         }
 
@@ -66,7 +89,9 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
         await switching.EndAsync(Patience);
 
         // The new agent may find the request, and lead for a moment before it does what was asked.
-        await Eventually.HoldsAsync("the request is done with", Patience, async () => await Cluster.ReadStoreAsync("failover") is null or { Value: "" or "{}" });
+        await Eventually.HoldsAsync("the request is done with", Patience, async () =>
+            await Cluster.ReadStoreAsync("failover") is null or { Value: "" or "{}" }
+        );
         await Cluster.WaitForReplicasAsync(2, Patience);
         await writer.NextAcknowledgementAsync(Soon);
         await writer.StopAsync();
@@ -79,7 +104,18 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
     public async Task Can_be_scheduled_and_taken_back()
     {
         Says("No pending scheduled switchover", await SaysAsync(0, "flush", Scope, "switchover"));
-        Says("Switchover scheduled", await SaysAsync(0, "switchover", "--candidate", Other.Name, "--scheduled", "2099-01-01T03:00+00:00", "--force"));
+        Says(
+            "Switchover scheduled",
+            await SaysAsync(
+                0,
+                "switchover",
+                "--candidate",
+                Other.Name,
+                "--scheduled",
+                "2099-01-01T03:00+00:00",
+                "--force"
+            )
+        );
         Says("Switchover scheduled at: 2099-01-01T03:00:00+00:00", await SaysAsync(0, "list"));
         Says("Success: scheduled switchover deleted", await SaysAsync(0, "flush", Scope, "switchover"));
         Assert.DoesNotContain("Switchover scheduled", await SaysAsync(0, "list"), StringComparison.Ordinal);

@@ -11,17 +11,29 @@ public class Looking(OperatedCluster operated) : OperatorTest(operated)
     [Quick]
     public async Task Shows_the_cluster_as_it_is()
     {
-        var wanted = Cluster.Nodes.Select(n => $"{n.Name} {(n == Leader ? "Leader running" : "Replica streaming")}").ToList();
+        var wanted = Cluster
+            .Nodes.Select(n => $"{n.Name} {(n == Leader ? "Leader running" : "Replica streaming")}")
+            .ToList();
         await Eventually.HoldsAsync("the list shows " + string.Join(", ", wanted), Soon, async () =>
-            JsonNode.Parse(await SaysAsync(0, "list", "-f", "json"))!.AsArray()
-                .Select(m => $"{m!["Member"]} {m["Role"]} {m["State"]}").SequenceEqual(wanted)); // by the members' records, which come after their deeds
+            JsonNode
+                .Parse(await SaysAsync(0, "list", "-f", "json"))!
+                .AsArray()
+                .Select(m => $"{m!["Member"]} {m["Role"]} {m["State"]}")
+                .SequenceEqual(wanted)
+        ); // by the members' records, which come after their deeds
         Says($"+ {Replica.Name}", await SaysAsync(0, "topology"));
         Assert.Equal($"host=127.0.0.1 port={Leader.Configuration.PostgresPort}\n", await SaysAsync(0, "dsn"));
-        Assert.Equal($"host=127.0.0.1 port={Replica.Configuration.PostgresPort}\n", await SaysAsync(0, "dsn", "-m", Replica.Name));
+        Assert.Equal(
+            $"host=127.0.0.1 port={Replica.Configuration.PostgresPort}\n",
+            await SaysAsync(0, "dsn", "-m", Replica.Name)
+        );
         Says("ttl: 20", await SaysAsync(0, "show-config"));
         Says("TL", await SaysAsync(0, "history"));
         Says($"{Other.Name}: Patroni 4.1", await SaysAsync(0, "version", Scope));
-        Assert.Equal("pg_is_in_recovery\nTrue\n", await QueryAsync("-r", "replica", "-c", "SELECT pg_is_in_recovery()"));
+        Assert.Equal(
+            "pg_is_in_recovery\nTrue\n",
+            await QueryAsync("-r", "replica", "-c", "SELECT pg_is_in_recovery()")
+        );
     }
 
     [Fact]
@@ -55,8 +67,14 @@ public class Looking(OperatedCluster operated) : OperatorTest(operated)
         try
         {
             var said = await Task.WhenAll(
-                SaysAsync(1, "list"), SaysAsync(1, "topology"), SaysAsync(1, "dsn"), SaysAsync(1, "history"), SaysAsync(1, "show-config"),
-                SaysAsync(1, "version", Scope), QueryAsync(1, "-c", "SELECT 1"));
+                SaysAsync(1, "list"),
+                SaysAsync(1, "topology"),
+                SaysAsync(1, "dsn"),
+                SaysAsync(1, "history"),
+                SaysAsync(1, "show-config"),
+                SaysAsync(1, "version", Scope),
+                QueryAsync(1, "-c", "SELECT 1")
+            );
             Assert.All(said, text => Says("Error: ", text));
         }
         finally
@@ -74,5 +92,7 @@ public class Looking(OperatedCluster operated) : OperatorTest(operated)
     private Task<string> QueryAsync(int exitCode, params string[] words) => SaysAsync(exitCode, [.. Query, .. words]);
 
     private Task<string?> SleepersAsync() =>
-        Leader.QueryAsync("SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_sleep(600)%' AND state = 'active'");
+        Leader.QueryAsync(
+            "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pg_sleep(600)%' AND state = 'active'"
+        );
 }

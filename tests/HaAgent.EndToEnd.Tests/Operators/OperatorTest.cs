@@ -28,7 +28,12 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
     {
         // The test before may have left a switchover to be carried out.
         await Eventually.HoldsAsync("no switchover is pending", Patience, async () =>
-            (await Cluster.ReadStoreAsync("failover"))?.Value is not { } value || !(value.Contains("\"leader\"", StringComparison.Ordinal) || value.Contains("\"member\"", StringComparison.Ordinal)));
+            (await Cluster.ReadStoreAsync("failover"))?.Value is not { } value
+            || !(
+                value.Contains("\"leader\"", StringComparison.Ordinal)
+                || value.Contains("\"member\"", StringComparison.Ordinal)
+            )
+        );
         Leader = await Cluster.WaitForLeaderAsync(Patience);
         await Cluster.WaitForReplicasAsync(2, Patience);
         (Replica, Other) = (Cluster.Nodes.First(n => n != Leader), Cluster.Nodes.Last(n => n != Leader));
@@ -52,13 +57,17 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
 
     /// <summary>Runs the tool to its end.</summary>
     /// <returns>All that it said, on both streams.</returns>
-    protected async Task<string> SaysAsync(int exitCode, params string[] words) => await AnsweredAsync("", exitCode, words);
+    protected async Task<string> SaysAsync(int exitCode, params string[] words) =>
+        await AnsweredAsync("", exitCode, words);
 
     /// <param name="input">What is typed, whatever is asked.</param>
     protected async Task<string> AnsweredAsync(string input, int exitCode, params string[] words)
     {
         var result = await Cluster.Ctl.RunAsync(words, input);
-        Assert.True(result.ExitCode == exitCode, $"{string.Join(' ', words)}: exit code {result.ExitCode}\n{result.Out}{result.Err}");
+        Assert.True(
+            result.ExitCode == exitCode,
+            $"{string.Join(' ', words)}: exit code {result.ExitCode}\n{result.Out}{result.Err}"
+        );
         return result.Out + result.Err;
     }
 
@@ -74,7 +83,8 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
 
     /// <summary>Stops a process of the node's server, so that what waits for it lasts as long as the test wants.</summary>
     /// <param name="title">Part of what <c>ps</c> shows of it.</param>
-    protected void Hold(AgentProcess node, string title) => Hold(node.PostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal)).Pid);
+    protected void Hold(AgentProcess node, string title) =>
+        Hold(node.PostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal)).Pid);
 
     /// <summary>Stops the copying of a replica's data as soon as it has begun.</summary>
     /// <param name="askForCopy">Its result is returned.</param>
@@ -82,7 +92,9 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
     {
         using var checkpointer = StoppedProcess.CheckpointerOf(Leader);
         var answer = await askForCopy();
-        var copying = await Eventually.YieldsAsync($"{node.Name} copies", Soon, () => Task.FromResult(node.ToolProcesses("pg_basebackup") is [var first, ..] ? first : null));
+        var copying = await Eventually.YieldsAsync($"{node.Name} copies", Soon, () =>
+            Task.FromResult(node.ToolProcesses("pg_basebackup") is [var first, ..] ? first : null)
+        );
         Hold(copying.Pid);
         return answer;
     }

@@ -36,7 +36,9 @@ public class Replacing(OperatedCluster operated) : OperatorTest(operated)
     {
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"{node.Name} has the limit {limit}", Soon, async () => await node.QueryAsync(ShowLimit) == limit);
+            await Eventually.HoldsAsync($"{node.Name} has the limit {limit}", Soon, async () =>
+                await node.QueryAsync(ShowLimit) == limit
+            );
         }
     }
 }

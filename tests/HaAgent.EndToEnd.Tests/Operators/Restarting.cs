@@ -9,7 +9,10 @@ public class Restarting(OperatedCluster operated) : OperatorTest(operated)
     public async Task Is_done_on_the_members_that_were_named()
     {
         var (before, others) = (Replica.PostmasterPid(), Other.PostmasterPid());
-        Says($"Success: restart on member {Replica.Name}", await SaysAsync(0, "restart", Scope, Replica.Name, "--force"));
+        Says(
+            $"Success: restart on member {Replica.Name}",
+            await SaysAsync(0, "restart", Scope, Replica.Name, "--force")
+        );
         Assert.NotEqual(before, Replica.PostmasterPid());
         Assert.Equal(others, Other.PostmasterPid());
     }
@@ -18,9 +21,14 @@ public class Restarting(OperatedCluster operated) : OperatorTest(operated)
     public async Task Is_refused_where_its_conditions_do_not_hold()
     {
         var before = Replica.PostmasterPid();
-        Says($"Failed: restart for member {Replica.Name}, status code=503, (restart conditions are not satisfied)",
-            await SaysAsync(0, "restart", Scope, Replica.Name, "--pg-version", "9.6.24", "--force"));
-        Says("Error: No 'leader' among provided members", await SaysAsync(1, "restart", Scope, Replica.Name, "-r", "leader", "--force"));
+        Says(
+            $"Failed: restart for member {Replica.Name}, status code=503, (restart conditions are not satisfied)",
+            await SaysAsync(0, "restart", Scope, Replica.Name, "--pg-version", "9.6.24", "--force")
+        );
+        Says(
+            "Error: No 'leader' among provided members",
+            await SaysAsync(1, "restart", Scope, Replica.Name, "-r", "leader", "--force")
+        );
         Says("Error: Aborted restart", await AnsweredAsync("\nn\n", 1, "restart", Scope, Replica.Name));
         Assert.Equal(before, Replica.PostmasterPid());
     }
@@ -34,7 +42,9 @@ public class Restarting(OperatedCluster operated) : OperatorTest(operated)
         await IsInStateAsync(Replica, "restarting");
         await InterruptAsync(restarting);
         LetGo();
-        await Eventually.HoldsAsync("it was restarted", Patience, () => Replica.PostmasterPid() is { } pid && pid != before);
+        await Eventually.HoldsAsync("it was restarted", Patience, () =>
+            Replica.PostmasterPid() is { } pid && pid != before
+        );
     }
 
     [Fact]
@@ -57,11 +67,24 @@ public class Restarting(OperatedCluster operated) : OperatorTest(operated)
     {
         const string Later = "2099-01-01T03:00:00+00:00";
         string[] schedule = ["restart", Scope, Replica.Name, "--scheduled", Later];
-        Says($"No scheduled restart for member {Replica.Name}", await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force"));
+        Says(
+            $"No scheduled restart for member {Replica.Name}",
+            await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force")
+        );
         Says($"Success: restart scheduled on member {Replica.Name}", await SaysAsync(0, [.. schedule, "--force"]));
-        await Eventually.HoldsAsync("the list shows it", Soon, async () => (await SaysAsync(0, "list")).Contains(Later, StringComparison.Ordinal));
-        Says($"Failed: another restart is already scheduled on member {Replica.Name}", await AnsweredAsync("y\n\n", 0, schedule));
-        Says($"Success: flush scheduled restart for member {Replica.Name}", await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force"));
-        await Eventually.HoldsAsync("the list has forgotten it", Soon, async () => !(await SaysAsync(0, "list")).Contains(Later, StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the list shows it", Soon, async () =>
+            (await SaysAsync(0, "list")).Contains(Later, StringComparison.Ordinal)
+        );
+        Says(
+            $"Failed: another restart is already scheduled on member {Replica.Name}",
+            await AnsweredAsync("y\n\n", 0, schedule)
+        );
+        Says(
+            $"Success: flush scheduled restart for member {Replica.Name}",
+            await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force")
+        );
+        await Eventually.HoldsAsync("the list has forgotten it", Soon, async () =>
+            !(await SaysAsync(0, "list")).Contains(Later, StringComparison.Ordinal)
+        );
     }
 }

@@ -20,7 +20,10 @@ public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
         await using var flushing = Cluster.Ctl.Start("flush", Scope, Replica.Name, "restart");
         await flushing.HearsAsync($"Are you sure you want to flush members {Replica.Name}? [y/N]: ", Soon);
         await InterruptAsync(flushing);
-        Says($"Success: flush scheduled restart for member {Replica.Name}", await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force"));
+        Says(
+            $"Success: flush scheduled restart for member {Replica.Name}",
+            await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force")
+        );
     }
 
     [Fact]
@@ -37,9 +40,14 @@ public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
 
         Replica.Start();
         await Eventually.HoldsAsync("the record of the next agent is there, without it", Patience, async () =>
-            await Cluster.ReadStoreAsync($"members/{Replica.Name}") is { Value: var record } && JsonNode.Parse(record)!["scheduled_restart"] is null);
+            await Cluster.ReadStoreAsync($"members/{Replica.Name}") is { Value: var record }
+            && JsonNode.Parse(record)!["scheduled_restart"] is null
+        );
         Assert.DoesNotContain(Night, await SaysAsync(0, "list"), StringComparison.Ordinal);
-        Says($"No scheduled restart for member {Replica.Name}", await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force"));
+        Says(
+            $"No scheduled restart for member {Replica.Name}",
+            await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force")
+        );
     }
 
     [Fact]
@@ -51,7 +59,9 @@ public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
         await Replica.KillAgentAsync();
         Assert.Equal((202, "Restart scheduled"), Told(await Other.Rest.PostAsync("/restart", body)));
         Replica.Start();
-        await Eventually.HoldsAsync($"{Other.Name} was restarted", Patience, () => Other.PostmasterPid() is { } pid && pid != mindful);
+        await Eventually.HoldsAsync($"{Other.Name} was restarted", Patience, () =>
+            Other.PostmasterPid() is { } pid && pid != mindful
+        );
         await Cluster.WaitForCyclesAsync(2, Patience); // the time has come for both
         Assert.Equal(forgetful, Replica.PostmasterPid());
     }
@@ -60,21 +70,42 @@ public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
     public async Task Of_a_switchover_outlives_the_leaders_agent()
     {
         var at = After(Shortly);
-        Assert.Equal((202, "Switchover scheduled"), Told(await Leader.Rest.PostAsync(
-            "/switchover", new() { ["leader"] = Leader.Name, ["candidate"] = Other.Name, ["scheduled_at"] = at })));
+        Assert.Equal(
+            (202, "Switchover scheduled"),
+            Told(
+                await Leader.Rest.PostAsync(
+                    "/switchover",
+                    new()
+                    {
+                        ["leader"] = Leader.Name,
+                        ["candidate"] = Other.Name,
+                        ["scheduled_at"] = at,
+                    }
+                )
+            )
+        );
         await Leader.KillAgentAsync();
         Leader.Start();
         await Cluster.WaitForLeaderAsync(Other, Patience);
-        Assert.True(DateTimeOffset.UtcNow >= DateTimeOffset.Parse(at, CultureInfo.InvariantCulture), "it came before its time");
+        Assert.True(
+            DateTimeOffset.UtcNow >= DateTimeOffset.Parse(at, CultureInfo.InvariantCulture),
+            "it came before its time"
+        );
     }
 
     /// <summary>... and waits until the store knows of it, by which the tool goes.</summary>
     private async Task ScheduleRestartAsync(AgentProcess node)
     {
-        Assert.Equal((202, "Restart scheduled"), Told(await node.Rest.PostAsync("/restart", new() { ["schedule"] = Night })));
+        Assert.Equal(
+            (202, "Restart scheduled"),
+            Told(await node.Rest.PostAsync("/restart", new() { ["schedule"] = Night }))
+        );
         await Eventually.HoldsAsync($"the record of {node.Name} has it", Soon, async () =>
-            JsonNode.Parse((await Cluster.ReadStoreAsync($"members/{node.Name}"))!.Value)!["scheduled_restart"] is not null);
+            JsonNode.Parse((await Cluster.ReadStoreAsync($"members/{node.Name}"))!.Value)!["scheduled_restart"]
+                is not null
+        );
     }
 
-    private static string After(TimeSpan time) => DateTimeOffset.UtcNow.Add(time).ToString("O", CultureInfo.InvariantCulture);
+    private static string After(TimeSpan time) =>
+        DateTimeOffset.UtcNow.Add(time).ToString("O", CultureInfo.InvariantCulture);
 }

@@ -13,7 +13,9 @@ public class Settings(OperatedCluster operated) : OperatorTest(operated)
         Says("Configuration changed", await SaysAsync(0, "edit-config", "-p", "work_mem=7MB", "--force"));
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"{node.Name} has it", Soon, async () => await node.QueryAsync("SHOW work_mem") == "7MB");
+            await Eventually.HoldsAsync($"{node.Name} has it", Soon, async () =>
+                await node.QueryAsync("SHOW work_mem") == "7MB"
+            );
         }
 
         Says("Not changed", await SaysAsync(0, "edit-config", "-p", "work_mem=7MB", "--force"));
@@ -28,7 +30,10 @@ public class Settings(OperatedCluster operated) : OperatorTest(operated)
         Assert.Equal(200, (await Replica.Rest.PatchConfigAsync(new() { ["maximum_lag_on_failover"] = 2097152 })).Code);
         await editing.SayAsync("y");
         var refused = await editing.EndAsync(Soon);
-        Assert.Equal((1, "Error: Config modification aborted due to concurrent changes\n"), (refused.ExitCode, refused.Err));
+        Assert.Equal(
+            (1, "Error: Config modification aborted due to concurrent changes\n"),
+            (refused.ExitCode, refused.Err)
+        );
         Says("ttl: 20", await SaysAsync(0, "show-config"));
     }
 
@@ -45,9 +50,16 @@ public class Settings(OperatedCluster operated) : OperatorTest(operated)
     [Fact]
     public async Task Of_a_host_are_read_again()
     {
-        Replica.WriteConfiguration(Replica.Configuration with { MoreLocal = new() { ["tags"] = new JsonObject { ["rack"] = "r7" } } });
-        Says($"Reload request received for member {Replica.Name} and will be processed within 2 seconds",
-            await SaysAsync(0, "reload", Scope, Replica.Name, "--force"));
+        Replica.WriteConfiguration(
+            Replica.Configuration with
+            {
+                MoreLocal = new() { ["tags"] = new JsonObject { ["rack"] = "r7" } },
+            }
+        );
+        Says(
+            $"Reload request received for member {Replica.Name} and will be processed within 2 seconds",
+            await SaysAsync(0, "reload", Scope, Replica.Name, "--force")
+        );
         await PublishesAsync(Replica, "has the new tag", p => (string?)p["tags"]?["rack"] == "r7");
 
         Says("Error: Aborted reload", await AnsweredAsync("n\n", 1, "reload", Scope, Replica.Name));
@@ -73,8 +85,14 @@ public class Settings(OperatedCluster operated) : OperatorTest(operated)
         Says("Error: Cluster is already paused", await SaysAsync(1, "pause"));
         Says("Maintenance mode: on", await SaysAsync(0, "list"));
         const string Tomorrow = "2099-01-01T03:00+00:00";
-        Says("Error: Can't schedule restart in the paused state", await SaysAsync(1, "restart", Scope, Replica.Name, "--scheduled", Tomorrow, "--force"));
-        Says("Error: Can't schedule switchover in the paused state", await SaysAsync(1, "switchover", "--scheduled", Tomorrow, "--force"));
+        Says(
+            "Error: Can't schedule restart in the paused state",
+            await SaysAsync(1, "restart", Scope, Replica.Name, "--scheduled", Tomorrow, "--force")
+        );
+        Says(
+            "Error: Can't schedule switchover in the paused state",
+            await SaysAsync(1, "switchover", "--scheduled", Tomorrow, "--force")
+        );
         Says("Success: cluster management is resumed", await SaysAsync(0, "resume", "--wait"));
         Says("Error: Cluster is not paused", await SaysAsync(1, "resume"));
     }

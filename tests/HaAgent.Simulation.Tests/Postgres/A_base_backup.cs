@@ -94,8 +94,14 @@ public class A_base_backup
         Assert.True(cluster.Await(clone).Done);
         Assert.True(cluster.B.Contains(ack));
 
-        cluster.Await(cluster.Port(cluster.A).ChangeSlotsAsync(
-            [new SlotChange.CreatePhysical("b"), new SlotChange.CreatePhysical("c")], Cluster.Never));
+        cluster.Await(
+            cluster
+                .Port(cluster.A)
+                .ChangeSlotsAsync(
+                    [new SlotChange.CreatePhysical("b"), new SlotChange.CreatePhysical("c")],
+                    Cluster.Never
+                )
+        );
         cluster.Start(cluster.B, asPrimary: false, cluster.A);
         var copies = 0;
         cluster.History.Cloned += (copy, source) => copies += copy == cluster.C && source == cluster.B ? 1 : 0;

@@ -30,10 +30,19 @@ public class A_bootstrapped_cluster
         var cluster = Cluster.Founded();
         cluster.A.Kill();
         var port = cluster.Port(cluster.B);
-        var promoted = cluster.Await(port.PromoteAsync(default, cluster.Now(cluster.B) + TimeSpan.FromSeconds(1), Cluster.Never));
+        var promoted = cluster.Await(
+            port.PromoteAsync(default, cluster.Now(cluster.B) + TimeSpan.FromSeconds(1), Cluster.Never)
+        );
         Assert.True(promoted.Done);
-        Assert.True(cluster.Await(port.WaitForControlStateAsync(
-            [ControlState.InProduction], cluster.Now(cluster.B) + TimeSpan.FromSeconds(10), Cluster.Never)));
+        Assert.True(
+            cluster.Await(
+                port.WaitForControlStateAsync(
+                    [ControlState.InProduction],
+                    cluster.Now(cluster.B) + TimeSpan.FromSeconds(10),
+                    Cluster.Never
+                )
+            )
+        );
         Assert.True(cluster.B.IsWritable);
         Assert.Equal(2u, cluster.Ask(cluster.B).Timeline.Value);
         Assert.NotNull(cluster.Write(cluster.B));

@@ -24,7 +24,12 @@ public class A_primary_in_trouble
         cluster.A.KillEverything();
         cluster.A.Faults.SlowNextRecovery(TimeSpan.FromSeconds(10));
         var port = cluster.Port(cluster.A);
-        var started = port.StartAsync(new(true, null), Core.Model.Instant.Never, TimeSpan.FromSeconds(2), Cluster.Never);
+        var started = port.StartAsync(
+            new(true, null),
+            Core.Model.Instant.Never,
+            TimeSpan.FromSeconds(2),
+            Cluster.Never
+        );
         Assert.Equal(StartOutcome.StillStarting, cluster.Await(started).Outcome);
         var reading = cluster.Await(port.ProbeAsync(cluster.Now(cluster.A) + TimeSpan.FromSeconds(1), Cluster.Never));
         Assert.IsType<SqlReading.Rejecting>(reading.Sql);
@@ -118,7 +123,9 @@ public class A_primary_in_trouble
             Ack? last = null;
             for (var i = 0; i < 200; i++)
             {
-                cluster.World.Time.After(TimeSpan.FromMilliseconds(i * 3), () => cluster.A.TryWrite("client", ack => last = ack));
+                cluster.World.Time.After(TimeSpan.FromMilliseconds(i * 3), () =>
+                    cluster.A.TryWrite("client", ack => last = ack)
+                );
             }
 
             cluster.Run(0.4);

@@ -9,7 +9,9 @@ public class A_promotion
     public void Is_too_late_after_its_last_moment()
     {
         var cluster = Cluster.Founded();
-        var result = cluster.Await(cluster.Port(cluster.B).PromoteAsync(default, cluster.Now(cluster.B), Cluster.Never));
+        var result = cluster.Await(
+            cluster.Port(cluster.B).PromoteAsync(default, cluster.Now(cluster.B), Cluster.Never)
+        );
         Assert.False(result.Done);
         cluster.Run(70);
         Assert.False(cluster.B.IsWritable || cluster.B.Directory.HasPromoteFile);
@@ -123,10 +125,14 @@ public class A_promotion
         var cluster = Cluster.Founded();
         cluster.Port(cluster.B).Signal(StopMode.Fast);
         cluster.Until(() => !cluster.B.AnyProcess, 5);
-        cluster.B.Directory.MinimumRecoveryEnd = (cluster.A.Directory.Branch!, new(cluster.B.Directory.Written.Value + 8));
+        cluster.B.Directory.MinimumRecoveryEnd = (
+            cluster.A.Directory.Branch!,
+            new(cluster.B.Directory.Written.Value + 8)
+        );
         cluster.World.Network.CutBoth("a", "b");
-        var start = cluster.Port(cluster.B).StartAsync(
-            new(false, Cluster.Of(cluster.A)), Instant.Never, TimeSpan.FromSeconds(5), Cluster.Never);
+        var start = cluster
+            .Port(cluster.B)
+            .StartAsync(new(false, Cluster.Of(cluster.A)), Instant.Never, TimeSpan.FromSeconds(5), Cluster.Never);
         Assert.Equal(StartOutcome.StillStarting, cluster.Await(start).Outcome);
         cluster.B.OperatorPromote();
         cluster.Until(() => !cluster.B.AnyProcess, 5);
@@ -148,7 +154,9 @@ public class A_promotion
         var port = cluster.Port(cluster.B);
         cluster.Await(port.PromoteAsync(default, Instant.Never, Cluster.Never));
         port.Signal(StopMode.Fast);
-        Assert.False(cluster.Await(port.WaitForControlStateAsync([ControlState.InProduction], Instant.Never, Cluster.Never)));
+        Assert.False(
+            cluster.Await(port.WaitForControlStateAsync([ControlState.InProduction], Instant.Never, Cluster.Never))
+        );
         Assert.Equal(ControlState.ShutDownInRecovery, cluster.B.Directory.State);
         Assert.Equal(StartOutcome.Running, cluster.Start(cluster.B, asPrimary: false, cluster.A).Outcome);
         Assert.True(cluster.Ask(cluster.B).InRecovery);

@@ -51,7 +51,10 @@ public class A_rewind
     [Theory]
     [InlineData(15, RewindOutcome.NotNeeded)]
     [InlineData(16, RewindOutcome.Done)]
-    public void Before_the_sources_first_checkpoint_does_nothing_in_versions_before_16(int version, RewindOutcome outcome)
+    public void Before_the_sources_first_checkpoint_does_nothing_in_versions_before_16(
+        int version,
+        RewindOutcome outcome
+    )
     {
         var cluster = Diverged(clean: true, out _, c =>
         {
@@ -83,13 +86,21 @@ public class A_rewind
     [Fact]
     public void Fails_for_want_of_the_wal_since_the_divergence()
     {
-        var cluster = Diverged(clean: true, out _, c => c.History.WalKeep = 0, apart: c =>
-        {
-            c.Write(c.A);
-            c.Await(c.Port(c.A).CheckpointAsync(TimeSpan.FromMinutes(1), Cluster.Never));
-        });
+        var cluster = Diverged(
+            clean: true,
+            out _,
+            c => c.History.WalKeep = 0,
+            apart: c =>
+            {
+                c.Write(c.A);
+                c.Await(c.Port(c.A).CheckpointAsync(TimeSpan.FromMinutes(1), Cluster.Never));
+            }
+        );
         var result = Rewind(cluster);
-        Assert.Equal((RewindOutcome.Failed, "pg_rewind: could not find previous WAL record"), (result.Outcome, result.Detail));
+        Assert.Equal(
+            (RewindOutcome.Failed, "pg_rewind: could not find previous WAL record"),
+            (result.Outcome, result.Detail)
+        );
     }
 
     [Fact]
@@ -104,7 +115,12 @@ public class A_rewind
     }
 
     /// <summary>a wrote what nobody else has, b was promoted, a is down.</summary>
-    private static Cluster Diverged(bool clean, out Ack lost, Action<Cluster>? first = null, Action<Cluster>? apart = null)
+    private static Cluster Diverged(
+        bool clean,
+        out Ack lost,
+        Action<Cluster>? first = null,
+        Action<Cluster>? apart = null
+    )
     {
         var cluster = Cluster.Founded();
         first?.Invoke(cluster);

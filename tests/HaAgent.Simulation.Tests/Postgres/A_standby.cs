@@ -43,7 +43,9 @@ public class A_standby
         var cluster = Cluster.Founded();
         Assert.True(cluster.Await(cluster.Port(cluster.B).ApplyAsync(new(false, null, false), Cluster.Never)).Done);
         cluster.Run(1);
-        Assert.True(cluster.Await(cluster.Port(cluster.A).ChangeSlotsAsync([new SlotChange.Drop("b")], Cluster.Never)).Done);
+        Assert.True(
+            cluster.Await(cluster.Port(cluster.A).ChangeSlotsAsync([new SlotChange.Drop("b")], Cluster.Never)).Done
+        );
         Follow(cluster, cluster.B, cluster.A, slot: false);
         cluster.Run(10);
         Assert.Equal("there is no slot b", cluster.B.Run!.Receiver.Problem);
@@ -67,7 +69,11 @@ public class A_standby
         });
         cluster.Port(cluster.B).Signal(StopMode.Fast);
         cluster.Until(() => !cluster.B.AnyProcess, 5);
-        cluster.Await(cluster.Port(cluster.A).ChangeSlotsAsync([new SlotChange.Drop("b"), new SlotChange.Drop("c")], Cluster.Never));
+        cluster.Await(
+            cluster
+                .Port(cluster.A)
+                .ChangeSlotsAsync([new SlotChange.Drop("b"), new SlotChange.Drop("c")], Cluster.Never)
+        );
         cluster.Write(cluster.A);
         cluster.Await(cluster.Port(cluster.A).CheckpointAsync(TimeSpan.FromMinutes(1), Cluster.Never));
         cluster.Start(cluster.B, asPrimary: false, cluster.A);
@@ -253,10 +259,14 @@ public class A_standby
     {
         if (slot)
         {
-            cluster.Await(cluster.Port(upstream).ChangeSlotsAsync([new SlotChange.CreatePhysical(standby.Name)], Cluster.Never));
+            cluster.Await(
+                cluster.Port(upstream).ChangeSlotsAsync([new SlotChange.CreatePhysical(standby.Name)], Cluster.Never)
+            );
         }
 
-        var applied = cluster.Await(cluster.Port(standby).ApplyAsync(new(false, Cluster.Of(upstream), false), Cluster.Never));
+        var applied = cluster.Await(
+            cluster.Port(standby).ApplyAsync(new(false, Cluster.Of(upstream), false), Cluster.Never)
+        );
         Assert.True(applied.Done && applied.Reloaded);
     }
 }

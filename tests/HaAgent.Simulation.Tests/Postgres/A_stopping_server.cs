@@ -14,7 +14,9 @@ public class A_stopping_server
         var facts = cluster.Await(cluster.Port(cluster.A).ReadControlAsync(Cluster.Never));
         Assert.Equal(ControlState.ShutDown, facts!.State);
         Assert.True(facts.FinalPosition.IsKnown && facts.FinalPosition < facts.EndOfCheckpoint);
-        Assert.All([cluster.B, cluster.C], standby => Assert.True(cluster.Ask(standby).Received >= facts.FinalPosition));
+        Assert.All([cluster.B, cluster.C], standby =>
+            Assert.True(cluster.Ask(standby).Received >= facts.FinalPosition)
+        );
     }
 
     [Fact]
@@ -24,8 +26,15 @@ public class A_stopping_server
         cluster.B.Hang(Simulation.Postgres.HangKind.Everything);
         var port = cluster.Port(cluster.A);
         port.Signal(StopMode.Fast);
-        Assert.True(cluster.Await(port.WaitForControlStateAsync(
-            [ControlState.ShutDown], cluster.Now(cluster.A) + TimeSpan.FromSeconds(5), Cluster.Never)));
+        Assert.True(
+            cluster.Await(
+                port.WaitForControlStateAsync(
+                    [ControlState.ShutDown],
+                    cluster.Now(cluster.A) + TimeSpan.FromSeconds(5),
+                    Cluster.Never
+                )
+            )
+        );
         cluster.Run(5);
         Assert.True(cluster.A.AnyProcess); // its walsender waits
         cluster.B.Resume();
@@ -51,13 +60,19 @@ public class A_stopping_server
         cluster.A.Faults.SlowNextStop(TimeSpan.FromSeconds(20));
         var port = cluster.Port(cluster.A);
         port.Signal(StopMode.Fast);
-        Assert.True(cluster.Await(port.WaitForNoClientBackendsAsync(
-            cluster.Now(cluster.A) + TimeSpan.FromSeconds(1), Cluster.Never)));
+        Assert.True(
+            cluster.Await(
+                port.WaitForNoClientBackendsAsync(cluster.Now(cluster.A) + TimeSpan.FromSeconds(1), Cluster.Never)
+            )
+        );
         Assert.False(cluster.A.IsWritable);
         Assert.Null(cluster.Write(cluster.A, 5));
         var reading = cluster.Await(port.ProbeAsync(cluster.Now(cluster.A) + TimeSpan.FromSeconds(1), Cluster.Never));
         Assert.IsType<SqlReading.Rejecting>(reading.Sql);
-        Assert.Equal("the shutdown checkpoint", cluster.Await(port.WhatKeepsAStopAsync(Instant(cluster), Cluster.Never)));
+        Assert.Equal(
+            "the shutdown checkpoint",
+            cluster.Await(port.WhatKeepsAStopAsync(Instant(cluster), Cluster.Never))
+        );
     }
 
     [Fact]

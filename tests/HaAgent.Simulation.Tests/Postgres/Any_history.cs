@@ -60,7 +60,8 @@ public class Any_history
                 var isThere = server.Directory is { Content: DirectoryContent.Initialized, IsBroken: false };
                 Assert.True(
                     !isThere || !last.TryGetValue(server, out var ack) || server.Contains(ack),
-                    $"seed {seed}: {server.Name} has lost {last.GetValueOrDefault(server)}\n{cluster.World.Journal.Text}");
+                    $"seed {seed}: {server.Name} has lost {last.GetValueOrDefault(server)}\n{cluster.World.Journal.Text}"
+                );
                 Assert.True(IsPartOfItsUpstream(server), $"seed {seed}: {server.Name}\n{cluster.World.Journal.Text}");
             }
         }
@@ -74,7 +75,11 @@ public class Any_history
         || standby.Directory.UpstreamUrl is not { } url // written for the next start, beside orphans
         || standby.History.Find(url) is not { Run: not null } upstream
         || upstream.Run.Senders.Streams.All(stream => stream.Name != standby.Name)
-        || upstream.Directory.Branch!.Includes(standby.Directory.Branch!, standby.Directory.Flushed, upstream.Directory.Written);
+        || upstream.Directory.Branch!.Includes(
+            standby.Directory.Branch!,
+            standby.Directory.Flushed,
+            upstream.Directory.Written
+        );
 
     private static void Do(Cluster cluster, Operated agent, SimServer server, SimServer other, Chance chance)
     {
@@ -88,7 +93,9 @@ public class Any_history
                 agent.Begin(p => p.StartAsync(new(true, null), Instant.Never, TimeSpan.FromSeconds(10), Cluster.Never));
                 break;
             case 7 or 8 or 9:
-                agent.Begin(p => p.StartAsync(new(false, Cluster.Of(other)), Instant.Never, TimeSpan.FromSeconds(10), Cluster.Never));
+                agent.Begin(p =>
+                    p.StartAsync(new(false, Cluster.Of(other)), Instant.Never, TimeSpan.FromSeconds(10), Cluster.Never)
+                );
                 break;
             case 10:
                 port.Signal(chance.OneOf([StopMode.Smart, StopMode.Fast, StopMode.Immediate]));
@@ -122,20 +129,37 @@ public class Any_history
                 server.DiskFull(chance.Happens(0.3));
                 break;
             case 21:
-                _ = port.ChangeSlotsAsync([.. "abc".Select(name => new SlotChange.CreatePhysical($"{name}"))], Cluster.Never);
+                _ = port.ChangeSlotsAsync(
+                    [.. "abc".Select(name => new SlotChange.CreatePhysical($"{name}"))],
+                    Cluster.Never
+                );
                 break;
             case 22:
-                chance.OneOf<Action>([cluster.Agent(server).Kill, cluster.Agent(server).Freeze, server.Host.Freeze, server.Host.Thaw])();
+                chance.OneOf<Action>([
+                    cluster.Agent(server).Kill,
+                    cluster.Agent(server).Freeze,
+                    server.Host.Freeze,
+                    server.Host.Thaw,
+                ])();
                 break;
             case 23:
-                chance.OneOf<Action>([() => server.UnmountDirectory(unreadable: false), server.MountDirectory, server.MountDirectory])();
+                chance.OneOf<Action>([
+                    () => server.UnmountDirectory(unreadable: false),
+                    server.MountDirectory,
+                    server.MountDirectory,
+                ])();
                 break;
         }
     }
 
     private static async Task CopyAsync(SimPostgres port, SimServer source)
     {
-        if ((await port.DiscardDataDirectoryAsync(DiscardReason.DivergedTimelines, Cluster.Never).ConfigureAwait(false)).Done)
+        if (
+            (
+                await port.DiscardDataDirectoryAsync(DiscardReason.DivergedTimelines, Cluster.Never)
+                    .ConfigureAwait(false)
+            ).Done
+        )
         {
             await port.CloneAsync(new(Cluster.Of(source)), Cluster.Never).ConfigureAwait(false);
         }

@@ -26,7 +26,10 @@ internal sealed class Cluster
     public SimServer B { get; }
     public SimServer C { get; }
 
-    public SimHost Client { get => field ??= new(World, "client"); }
+    public SimHost Client
+    {
+        get => field ??= new(World, "client");
+    }
 
     /// <summary>A founded cluster: a is primary, b and c stream from it with slots of their own.</summary>
     public static Cluster Founded(ulong seed = 1, Action<Cluster>? first = null)
@@ -76,11 +79,21 @@ internal sealed class Cluster
 
     public Instant Now(SimServer server) => Instant.Now(new SimClock(Agent(server)));
 
-    public StartResult Start(SimServer server, bool asPrimary, SimServer? follow = null) => Await(
-        Port(server).StartAsync(new(asPrimary, follow is null ? null : Of(follow)), Instant.Never, TimeSpan.FromMinutes(1), Never));
+    public StartResult Start(SimServer server, bool asPrimary, SimServer? follow = null) =>
+        Await(
+            Port(server)
+                .StartAsync(
+                    new(asPrimary, follow is null ? null : Of(follow)),
+                    Instant.Never,
+                    TimeSpan.FromMinutes(1),
+                    Never
+                )
+        );
 
-    public SqlReading.Answered Ask(SimServer server) => Assert.IsType<SqlReading.Answered>(
-        Await(Port(server).ProbeAsync(Now(server) + TimeSpan.FromSeconds(1), Never)).Sql);
+    public SqlReading.Answered Ask(SimServer server) =>
+        Assert.IsType<SqlReading.Answered>(
+            Await(Port(server).ProbeAsync(Now(server) + TimeSpan.FromSeconds(1), Never)).Sql
+        );
 
     public T Await<T>(Task<T> task)
     {

@@ -105,7 +105,8 @@ public class Synchronous_commits
         cluster.Run(0.1);
         Assert.NotNull(cluster.Write(cluster.B));
 
-        void Set(SimServer server, string names) => Assert.Equal("", cluster.Await(cluster.Port(server).SetCommitNamesAsync(names, Cluster.Never)).Detail);
+        void Set(SimServer server, string names) =>
+            Assert.Equal("", cluster.Await(cluster.Port(server).SetCommitNamesAsync(names, Cluster.Never)).Detail);
     }
 
     [Fact]
@@ -113,7 +114,10 @@ public class Synchronous_commits
     {
         var cluster = With("ANY 1 (b,c)");
         cluster.A.SetCommitNames("ANY 2 (b,c)");
-        cluster.Until(() => cluster.A.Run!.Senders.Streams.Select(stream => stream.Rule.Needed).Distinct().Count() == 2, 0.05);
+        cluster.Until(
+            () => cluster.A.Run!.Senders.Streams.Select(stream => stream.Rule.Needed).Distinct().Count() == 2,
+            0.05
+        );
         cluster.Until(() => cluster.A.Run!.Senders.Streams.All(stream => stream.Rule.Needed == 2), 0.05);
     }
 

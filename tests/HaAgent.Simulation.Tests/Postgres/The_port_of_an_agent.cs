@@ -81,8 +81,15 @@ public class The_port_of_an_agent
         cluster.Run(1.9);
         Assert.IsType<DataDirectory.Initialized>(port.Latest.Directory);
         cluster.Until(() => port.Latest.Directory is DataDirectory.Unreadable, 0.2);
-        Assert.False(cluster.Await(port.WaitForControlStateAsync(
-            [ControlState.InProduction], cluster.Now(cluster.A) + TimeSpan.FromSeconds(1), Cluster.Never)));
+        Assert.False(
+            cluster.Await(
+                port.WaitForControlStateAsync(
+                    [ControlState.InProduction],
+                    cluster.Now(cluster.A) + TimeSpan.FromSeconds(1),
+                    Cluster.Never
+                )
+            )
+        );
         cluster.A.Resume();
         cluster.Run(3); // the probe that hung gives up first
         port.ProbeSoon();
@@ -128,8 +135,9 @@ public class The_port_of_an_agent
         var cluster = Cluster.Founded();
         cluster.Port(cluster.B).Signal(StopMode.Fast);
         cluster.Until(() => !cluster.B.AnyProcess, 10);
-        var start = cluster.Port(cluster.B).StartAsync(
-            new(true, null), cluster.Now(cluster.B), TimeSpan.FromMinutes(1), Cluster.Never);
+        var start = cluster
+            .Port(cluster.B)
+            .StartAsync(new(true, null), cluster.Now(cluster.B), TimeSpan.FromMinutes(1), Cluster.Never);
         Assert.Equal(StartOutcome.TooLate, cluster.Await(start).Outcome);
         Assert.False(cluster.B.AnyProcess || cluster.B.Directory.HasStandbySignal);
     }
@@ -142,7 +150,11 @@ public class The_port_of_an_agent
         var port = cluster.Port(cluster.A);
         port.BeforeEffect = effect => cluster.Agent(cluster.A).Freeze();
         var start = port.StartAsync(
-            new(true, null), cluster.Now(cluster.A) + TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1), Cluster.Never);
+            new(true, null),
+            cluster.Now(cluster.A) + TimeSpan.FromSeconds(1),
+            TimeSpan.FromMinutes(1),
+            Cluster.Never
+        );
         cluster.Run(10);
         Assert.False(cluster.A.AnyProcess);
         cluster.Agent(cluster.A).Thaw();
@@ -208,7 +220,8 @@ public class The_port_of_an_agent
         cluster.Await(port.ProbeAsync(Soon(cluster.C, cluster), Cluster.Never));
         cluster.B.KillEverything();
         cluster.Run(1);
-        var remembered = (SqlReading.Answered)cluster.Await(port.ProbeAsync(Soon(cluster.C, cluster), Cluster.Never)).Sql;
+        var remembered = (SqlReading.Answered)
+            cluster.Await(port.ProbeAsync(Soon(cluster.C, cluster), Cluster.Never)).Sql;
         Assert.Equal((2u, (string?)null), (remembered.Timeline.Value, remembered.ReplicationState));
         Assert.Equal(2u, cluster.Ask(cluster.C).Timeline.Value); // another agent has not seen it, and asks what is replayed
     }

@@ -25,13 +25,23 @@ public class What_checkers_are_told
         cluster.Until(() => !cluster.B.AnyProcess, 1);
         cluster.C.Kill();
         cluster.Until(() => !cluster.C.AnyProcess, 1);
-        cluster.Await(cluster.Port(cluster.C).DiscardDataDirectoryAsync(DiscardReason.DivergedTimelines, Cluster.Never));
+        cluster.Await(
+            cluster.Port(cluster.C).DiscardDataDirectoryAsync(DiscardReason.DivergedTimelines, Cluster.Never)
+        );
         Assert.Equal(
             [
-                "a takes writes", "a Fast by agent", "a shut down", "b promote by operator", "b takes writes",
-                "b Immediate by guard", "b immediate stop", "c killed", "c discarded: DivergedTimelines",
+                "a takes writes",
+                "a Fast by agent",
+                "a shut down",
+                "b promote by operator",
+                "b takes writes",
+                "b Immediate by guard",
+                "b immediate stop",
+                "c killed",
+                "c discarded: DivergedTimelines",
             ],
-            told);
+            told
+        );
     }
 
     [Fact]

@@ -15,16 +15,20 @@ internal static class EventText
 
     public static string Of(NodeEvent happened)
     {
-        var parts = happened.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)
+        var parts = happened
+            .GetType()
+            .GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Select(property => property.GetValue(happened))
             .Where(value => value is not (null or NodeView or HaSettings or Timing or Instant))
-            .Select(value => value switch
-            {
-                JobSpec job => job.Label,
-                ImmutableSortedDictionary<string, Instant> since => string.Join(' ', since.Keys),
-                LeaseAnswer answer => $"{answer.Outcome} {answer.Detail}".TrimEnd(),
-                _ => $"{value}",
-            });
+            .Select(value =>
+                value switch
+                {
+                    JobSpec job => job.Label,
+                    ImmutableSortedDictionary<string, Instant> since => string.Join(' ', since.Keys),
+                    LeaseAnswer answer => $"{answer.Outcome} {answer.Detail}".TrimEnd(),
+                    _ => $"{value}",
+                }
+            );
         var text = string.Join(", ", parts);
         return $"~ {happened.GetType().Name}{(text.Length > 0 ? $": {(text.Length > Longest ? text[..Longest] + "..." : text)}" : "")}";
     }

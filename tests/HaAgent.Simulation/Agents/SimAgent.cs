@@ -111,11 +111,12 @@ internal sealed class SimAgent
     /// <summary>It ends as soon as it can, which may be long after.</summary>
     public bool IsToldToEnd { get; private set; }
 
-    public void RequestShutdown() => Process.Deliver(() =>
-    {
-        IsToldToEnd = _loop is not null;
-        _loop?.RequestShutdown();
-    });
+    public void RequestShutdown() =>
+        Process.Deliver(() =>
+        {
+            IsToldToEnd = _loop is not null;
+            _loop?.RequestShutdown();
+        });
 
     /// <summary>GET /patroni, as the product's REST server answers it: with a position measured now.</summary>
     public void GiveAnswer(Action<PeerAnswer> reply)
@@ -130,14 +131,20 @@ internal sealed class SimAgent
         var probe = _postgres.ProbeAsync(asked + TimeSpan.FromSeconds(1), CancellationToken.None);
         _ = probe.ContinueWith(
             answered => reply(Answer(status, answered.Result, asked)),
-            CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default
+        );
     }
 
     /// <summary>POST /failsafe, as the product's REST server answers it.</summary>
     /// <param name="reply">For how long it leads nowhere, null for a refusal, and why.</param>
     public void GivePromise(NodeName asks, Action<TimeSpan?, string> reply)
     {
-        if (Board.Latest is not { Settings: { Failsafe: true, Ttl: var ttl } } || Mailbox.Post(new OperatorRequest.Promise(asks, ttl)) is not { } ticket)
+        if (
+            Board.Latest is not { Settings: { Failsafe: true, Ttl: var ttl } }
+            || Mailbox.Post(new OperatorRequest.Promise(asks, ttl)) is not { } ticket
+        )
         {
             reply(null, "502");
             return;
@@ -153,10 +160,19 @@ internal sealed class SimAgent
     }
 
     private static PeerAnswer Answer(NodeStatus status, PostgresReading reading, Instant asked) =>
-        reading.IsRunning && reading.Sql is SqlReading.Answered sql && sql.AskedAt >= asked && !(sql.InRecovery && status.WithholdsPosition)
+        reading.IsRunning
+        && reading.Sql is SqlReading.Answered sql
+        && sql.AskedAt >= asked
+        && !(sql.InRecovery && status.WithholdsPosition)
             ? new PeerAnswer.Answered(
-                sql.InRecovery, sql.Position, sql.Timeline, status.Settings.Tags, WatchdogFailed: false,
-                Wire.StateText(status.State), Wire.RoleText(status.Role))
+                sql.InRecovery,
+                sql.Position,
+                sql.Timeline,
+                status.Settings.Tags,
+                WatchdogFailed: false,
+                Wire.StateText(status.State),
+                Wire.RoleText(status.Role)
+            )
             {
                 ReplayPaused = sql.ReplayPaused,
                 ReplaysOwnWal = sql.ReplaysOwnWal,
@@ -193,28 +209,44 @@ internal sealed class SimAgent
         var options = EtcdOptions.Read(_around.Etcd, _around.Identity.Scope, null, _around.Identity.Name.Value);
         var current = settings.Current;
         var connection = new EtcdConnection(
-            options, new(current.Ttl, current.LoopWait, current.RetryTimeout), _clock, chance.ToRandom(),
-            NullLogger.Instance, address => _around.ConnectToEtcd(Process, address));
+            options,
+            new(current.Ttl, current.LoopWait, current.RetryTimeout),
+            _clock,
+            chance.ToRandom(),
+            NullLogger.Instance,
+            address => _around.ConnectToEtcd(Process, address)
+        );
         _dcs = new WatchedDcs(
-            EtcdDcs.Start(options, connection, _clock, loggers.CreateLogger("HaAgent.Dcs")), _around.Identity.Name, _around.Refused);
-        _loop = new Agent(new AgentParts
-        {
-            Identity = _around.Identity,
-            Dcs = _dcs,
-            Postgres = _postgres,
-            Peers = new SimPeers(Process, _clock, _around.FindAgent, _around.FindHost),
-            Guard = new SimLeaseGuard(_around.Guard, Process),
-            Promises = _around.Promises.Of(Process, _clock),
-            Record = _around.Record.Of(Process, _clock),
-            Scripts = new SimScripts(_around.Habits, world.Stream($"scripts {Process} {world.Time.Now.Ticks}"), _clock, _around.Told, _around.Agreed),
-            Settings = settings,
-            Board = Board,
-            Mailbox = Mailbox,
-            Clock = _clock,
-            Alarms = _clock,
-            Random = chance.ToRandom(),
-            Loggers = loggers,
-        });
+            EtcdDcs.Start(options, connection, _clock, loggers.CreateLogger("HaAgent.Dcs")),
+            _around.Identity.Name,
+            _around.Refused
+        );
+        _loop = new Agent(
+            new AgentParts
+            {
+                Identity = _around.Identity,
+                Dcs = _dcs,
+                Postgres = _postgres,
+                Peers = new SimPeers(Process, _clock, _around.FindAgent, _around.FindHost),
+                Guard = new SimLeaseGuard(_around.Guard, Process),
+                Promises = _around.Promises.Of(Process, _clock),
+                Record = _around.Record.Of(Process, _clock),
+                Scripts = new SimScripts(
+                    _around.Habits,
+                    world.Stream($"scripts {Process} {world.Time.Now.Ticks}"),
+                    _clock,
+                    _around.Told,
+                    _around.Agreed
+                ),
+                Settings = settings,
+                Board = Board,
+                Mailbox = Mailbox,
+                Clock = _clock,
+                Alarms = _clock,
+                Random = chance.ToRandom(),
+                Loggers = loggers,
+            }
+        );
         _loop.Happened += OnHappened;
         _ = RunLoopAsync(_loop);
     }

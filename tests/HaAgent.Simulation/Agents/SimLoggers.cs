@@ -8,11 +8,10 @@ internal sealed class SimLoggers(Journal journal, string node) : ILoggerFactory
 {
     public ILogger CreateLogger(string categoryName) => new Lines(journal, node);
 
-    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("the journal is the only sink");
+    public void AddProvider(ILoggerProvider provider) =>
+        throw new NotSupportedException("the journal is the only sink");
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     private sealed class Lines(Journal journal, string node) : ILogger
     {
@@ -22,11 +21,18 @@ internal sealed class SimLoggers(Journal journal, string node) : ILoggerFactory
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (IsEnabled(logLevel))
             {
-                journal.Event(node, eventId.Id, () => exception is null ? formatter(state, exception) : $"{formatter(state, exception)}: {exception}");
+                journal.Event(node, eventId.Id, () =>
+                    exception is null ? formatter(state, exception) : $"{formatter(state, exception)}: {exception}"
+                );
             }
         }
     }

@@ -7,17 +7,27 @@ namespace HaAgent.Simulation.Agents;
 
 /// <summary>The other members' REST APIs, as one agent reaches them over the simulated network.</summary>
 /// <param name="find">The agent that listens on a host now; null: none does.</param>
-internal sealed class SimPeers(SimProcess caller, TimeProvider clock, Func<string, SimAgent?> find, Func<string, SimHost?> hosts) : IPeers
+internal sealed class SimPeers(
+    SimProcess caller,
+    TimeProvider clock,
+    Func<string, SimAgent?> find,
+    Func<string, SimHost?> hosts
+) : IPeers
 {
     private SimNetwork Network => caller.Host.World.Network;
 
     public async Task<ImmutableArray<PeerReading>> AskAsync(
-        ImmutableArray<PeerAddress> peers, TimeSpan timeout, CancellationToken stop) =>
-        [.. await Task.WhenAll(peers.Select(peer => AskOne(peer, timeout)))];
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken stop
+    ) => [.. await Task.WhenAll(peers.Select(peer => AskOne(peer, timeout)))];
 
     public async Task<ImmutableArray<ConsentReading>> AskConsentAsync(
-        ImmutableArray<PeerAddress> peers, string question, TimeSpan timeout, CancellationToken stop) =>
-        [.. await Task.WhenAll(peers.Select(peer => AskConsent(peer, timeout)))];
+        ImmutableArray<PeerAddress> peers,
+        string question,
+        TimeSpan timeout,
+        CancellationToken stop
+    ) => [.. await Task.WhenAll(peers.Select(peer => AskConsent(peer, timeout)))];
 
     public void WarmUp(ImmutableArray<PeerAddress> peers)
     {
@@ -28,15 +38,19 @@ internal sealed class SimPeers(SimProcess caller, TimeProvider clock, Func<strin
     {
         var answer = new TaskCompletionSource<ConsentReading>();
         var target = new Uri(peer.ApiUrl).Host;
-        void Answer(TimeSpan? promisedFor, string detail) => caller.Deliver(() => answer.TrySetResult(new(peer.Name, promisedFor, detail)));
+        void Answer(TimeSpan? promisedFor, string detail) =>
+            caller.Deliver(() => answer.TrySetResult(new(peer.Name, promisedFor, detail)));
 
         caller.After(caller.Host.ToRun(timeout), () => Answer(null, "no answer in time"));
         Network.Send(caller.Host.Name, target, () =>
         {
             if (find(target) is { Process.Host.HasOldCertificate: false } agent)
             {
-                agent.Process.Deliver(() => agent.GivePromise(
-                    new(caller.Host.Name), (promisedFor, detail) => Network.Send(target, caller.Host.Name, () => Answer(promisedFor, detail))));
+                agent.Process.Deliver(() =>
+                    agent.GivePromise(new(caller.Host.Name), (promisedFor, detail) =>
+                        Network.Send(target, caller.Host.Name, () => Answer(promisedFor, detail))
+                    )
+                );
             }
         });
         return answer.Task;

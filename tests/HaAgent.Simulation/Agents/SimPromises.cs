@@ -11,14 +11,17 @@ internal sealed class SimPromises(SimHost host)
     public Promise? Saved { get; private set; }
 
     /// <summary>When it ends, by the run's clock; in the past without one.</summary>
-    public TimeSpan HoldsFor => Saved is { } promise ? host.ToRun(promise.Until - new Instant(host.Boottime)) : TimeSpan.MinValue / 2;
+    public TimeSpan HoldsFor =>
+        Saved is { } promise ? host.ToRun(promise.Until - new Instant(host.Boottime)) : TimeSpan.MinValue / 2;
 
     /// <summary>As one agent works with it. What it was about to write when it was killed is not written.</summary>
     public IPromiseFile Of(SimProcess agent, TimeProvider clock) => new Opened(this, agent, clock);
 
     private sealed class Opened(SimPromises file, SimProcess agent, TimeProvider clock) : IPromiseFile
     {
-        private readonly Chance _chance = agent.Host.World.Stream($"promises of {agent} {agent.Host.World.Time.Now.Ticks}");
+        private readonly Chance _chance = agent.Host.World.Stream(
+            $"promises of {agent} {agent.Host.World.Time.Now.Ticks}"
+        );
 
         public Promise? Read() => file.Saved;
 

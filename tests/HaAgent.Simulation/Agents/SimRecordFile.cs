@@ -19,8 +19,9 @@ internal sealed class SimRecordFile(ServerFaults disk)
     private sealed class Opened(SimRecordFile file, ServerFaults disk, SimProcess agent, TimeProvider clock)
         : INodeRecordFile
     {
-        private readonly Chance _chance =
-            agent.Host.World.Stream($"node record of {agent} {agent.Host.World.Time.Now.Ticks}");
+        private readonly Chance _chance = agent.Host.World.Stream(
+            $"node record of {agent} {agent.Host.World.Time.Now.Ticks}"
+        );
 
         public NodeRecord? Read() => file.Saved;
 

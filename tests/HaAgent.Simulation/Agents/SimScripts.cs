@@ -28,11 +28,22 @@ internal sealed record ScriptHabits(TimeSpan? Takes)
 
 /// <summary>The operator's scripts: they hear at once what they are told, and take their time where they are asked.</summary>
 /// <param name="agreed">A <c>pre_promote</c> script has ended with exit code 0.</param>
-internal sealed class SimScripts(ScriptHabits habits, Chance chance, TimeProvider clock, Action<Callback> told, Action agreed) : IOperatorScripts
+internal sealed class SimScripts(
+    ScriptHabits habits,
+    Chance chance,
+    TimeProvider clock,
+    Action<Callback> told,
+    Action agreed
+) : IOperatorScripts
 {
     public void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit) => told(news);
 
-    public async Task<StepResult> RunAsync(string name, ImmutableArray<string> command, TimeSpan limit, CancellationToken calledOff)
+    public async Task<StepResult> RunAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan limit,
+        CancellationToken calledOff
+    )
     {
         var takes = habits.Takes ?? (chance.Happens(0.8) ? chance.Seconds(0, 2) : chance.Seconds(2, 40));
         var refuses = (habits.MayRefuse && chance.Happens(0.2)) || habits.Refuses(name);

@@ -57,6 +57,10 @@ internal sealed class SimSettings : ISettingsSource
 
     private HaSettings? Read() =>
         HaSettingsReader.Read(_dynamic, _local) is HaSettingsReading.Accepted accepted
-            ? accepted.Settings with { Serial = _serial, Reloads = _serial }
+            ? accepted.Settings with
+            {
+                Serial = _serial,
+                Reloads = _serial,
+            }
             : null;
 }

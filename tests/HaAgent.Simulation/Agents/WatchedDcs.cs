@@ -23,11 +23,14 @@ internal sealed class WatchedDcs(IDcs inner, NodeName self, Action<string, bool,
 
     public Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop) => inner.ReadAsync(notAfter, stop);
 
-    public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) => inner.ReadFreshAsync(notAfter, stop);
+    public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) =>
+        inner.ReadFreshAsync(notAfter, stop);
 
-    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) => LeaseAsync(() => inner.AcquireAsync(notAfter, stop));
+    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) =>
+        LeaseAsync(() => inner.AcquireAsync(notAfter, stop));
 
-    public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) => LeaseAsync(() => inner.TakeAsync(notAfter, stop));
+    public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) =>
+        LeaseAsync(() => inner.TakeAsync(notAfter, stop));
 
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
         LeaseAsync(() => inner.RenewAsync(mayCreate, notAfter, stop));
@@ -41,21 +44,43 @@ internal sealed class WatchedDcs(IDcs inner, NodeName self, Action<string, bool,
     public Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop) =>
         WriteAsync(DcsKeys.Member(self), deletes: false, () => inner.WriteMemberAsync(json, notAfter, stop));
 
-    public Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop) => inner.KeepSessionAsync(notAfter, stop);
+    public Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop) =>
+        inner.KeepSessionAsync(notAfter, stop);
 
     public Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop) =>
         WriteAsync(DcsKeys.NameOf(record), deletes: false, () => inner.CreateAsync(record, value, notAfter, stop));
 
-    public Task<WriteOutcome> WriteAsync(DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
-        WriteAsync(DcsKeys.NameOf(record), deletes: false, () => inner.WriteAsync(record, value, expected, notAfter, stop));
+    public Task<WriteOutcome> WriteAsync(
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) =>
+        WriteAsync(DcsKeys.NameOf(record), deletes: false, () =>
+            inner.WriteAsync(record, value, expected, notAfter, stop)
+        );
 
-    public Task<WriteOutcome> DeleteAsync(DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
-        WriteAsync(DcsKeys.NameOf(record), deletes: true, () => inner.DeleteAsync(record, expected, notAfter, stop));
+    public Task<WriteOutcome> DeleteAsync(
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => WriteAsync(DcsKeys.NameOf(record), deletes: true, () => inner.DeleteAsync(record, expected, notAfter, stop));
 
-    public Task<WriteOutcome> WriteWhileLeadingAsync(DcsRecord record, string? value, DcsVersion expected, Instant notAfter, CancellationToken stop) =>
-        WriteAsync(DcsKeys.NameOf(record), value is null, () => inner.WriteWhileLeadingAsync(record, value, expected, notAfter, stop));
+    public Task<WriteOutcome> WriteWhileLeadingAsync(
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) =>
+        WriteAsync(DcsKeys.NameOf(record), value is null, () =>
+            inner.WriteWhileLeadingAsync(record, value, expected, notAfter, stop)
+        );
 
-    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) => inner.Configure(ttl, loopWait, retryTimeout);
+    public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) =>
+        inner.Configure(ttl, loopWait, retryTimeout);
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 

@@ -25,14 +25,23 @@ internal sealed class AgreedPrimaries(SimCluster cluster, Exceptions exceptions)
     /// <summary>Before each round of writes.</summary>
     public void Look()
     {
-        var isDisturbed = !cluster.IsFailsafe || exceptions.IsLockUnreliable
+        var isDisturbed =
+            !cluster.IsFailsafe
+            || exceptions.IsLockUnreliable
             || cluster.Nodes.Any(node => !IsWell(node))
             || cluster.Leader is { } leader && leader != _leader;
         _leader = cluster.Leader ?? _leader;
         foreach (var node in cluster.Nodes)
         {
-            if (isDisturbed || !CanAskAll(node) || !_known.TryGetValue(node, out var state) || state.Failsafe.Listed is null || state.ShutdownRequested
-                || state.Operation is not null || !node.Server.IsWritable)
+            if (
+                isDisturbed
+                || !CanAskAll(node)
+                || !_known.TryGetValue(node, out var state)
+                || state.Failsafe.Listed is null
+                || state.ShutdownRequested
+                || state.Operation is not null
+                || !node.Server.IsWritable
+            )
             {
                 _troubledAt[node] = cluster.World.Time.Now;
             }
@@ -48,15 +57,34 @@ internal sealed class AgreedPrimaries(SimCluster cluster, Exceptions exceptions)
         }
 
         var calm = cluster.World.Time.Now - _troubledAt.GetValueOrDefault(node, TimeSpan.Zero);
-        if (calm > TimeSpan.FromSeconds(cluster.LongestTtl) && cluster.World.Time.Now - cluster.LastRequestAt > TimeSpan.FromSeconds(cluster.LongestTtl))
+        if (
+            calm > TimeSpan.FromSeconds(cluster.LongestTtl)
+            && cluster.World.Time.Now - cluster.LastRequestAt > TimeSpan.FromSeconds(cluster.LongestTtl)
+        )
         {
-            cluster.Violations.Add("availability", $"{node} was fenced ({why}) although every member could have agreed that it goes on");
+            cluster.Violations.Add(
+                "availability",
+                $"{node} was fenced ({why}) although every member could have agreed that it goes on"
+            );
         }
     }
 
     private static bool IsWell(SimNode node) =>
-        node is { IsDown: false, Host: { IsFrozen: false, HasOldCertificate: false }, Agent.Process.IsFrozen: false, Server.Faults.DiskHangs: false, Guard.CannotStart: false };
+        node
+            is {
+                IsDown: false,
+                Host: { IsFrozen: false, HasOldCertificate: false },
+                Agent.Process.IsFrozen: false,
+                Server.Faults.DiskHangs: false,
+                Guard.CannotStart: false
+            };
 
-    private bool CanAskAll(SimNode node) => cluster.Nodes.All(other => other == node
-        || (cluster.World.Network.IsCalm(node.Name, other.Name) && cluster.World.Network.IsCalm(other.Name, node.Name)));
+    private bool CanAskAll(SimNode node) =>
+        cluster.Nodes.All(other =>
+            other == node
+            || (
+                cluster.World.Network.IsCalm(node.Name, other.Name)
+                && cluster.World.Network.IsCalm(other.Name, node.Name)
+            )
+        );
 }

@@ -9,7 +9,11 @@ namespace HaAgent.Simulation.Checkers;
 
 /// <summary>Excuses S1 and S4 after a rollback or a revert, but only where no agent can know of it.</summary>
 internal sealed class BlindSpots(
-    SimCluster cluster, Exceptions exceptions, Contacts contacts, SynchronousCommits commits)
+    SimCluster cluster,
+    Exceptions exceptions,
+    Contacts contacts,
+    SynchronousCommits commits
+)
 {
     /// <summary>Nodes whose record shows no more than the DCS that went back, or lacks the last <c>/sync</c>.</summary>
     private readonly HashSet<SimNode> _stale = [];
@@ -24,8 +28,11 @@ internal sealed class BlindSpots(
     /// <summary>Called before each round of writes.</summary>
     public void Look()
     {
-        if ((!_awaitsRepair && _stale.Count + _beforeRevert.Count == 0) || exceptions.IsLockUnreliable
-            || cluster.LeaderNode is not { Server.IsWritable: true } leader)
+        if (
+            (!_awaitsRepair && _stale.Count + _beforeRevert.Count == 0)
+            || exceptions.IsLockUnreliable
+            || cluster.LeaderNode is not { Server.IsWritable: true } leader
+        )
         {
             return;
         }
@@ -98,8 +105,9 @@ internal sealed class BlindSpots(
 
     private bool HasLastSync(NodeRecord record) =>
         commits.LastSync is not { } sync
-        || (record.Sync.Leader.Value ?? "") == sync.Leader && record.Sync.Quorum == sync.Quorum
-        && record.Sync.Voters.ToHashSet().SetEquals(sync.Standbys);
+        || (record.Sync.Leader.Value ?? "") == sync.Leader
+            && record.Sync.Quorum == sync.Quorum
+            && record.Sync.Voters.ToHashSet().SetEquals(sync.Standbys);
 
     private bool StatusShowsLoss(SimNode node)
     {

@@ -63,13 +63,14 @@ internal sealed class Callbacks(SimCluster cluster)
     }
 
     /// <summary>Null: it claims to be nothing at present that scripts must have heard.</summary>
-    private static PostgresRole? Claimed(NodeStatus status) => status switch
-    {
-        { Postgres.InRecovery: null } or { Postgres.IsRunning: false } => null,
-        { Postgres.InRecovery: true } => PostgresRole.Replica,
-        { IsPaused: false } when status.IsLeader(status.PublishedAt) => PostgresRole.Primary,
-        _ => null,
-    };
+    private static PostgresRole? Claimed(NodeStatus status) =>
+        status switch
+        {
+            { Postgres.InRecovery: null } or { Postgres.IsRunning: false } => null,
+            { Postgres.InRecovery: true } => PostgresRole.Replica,
+            { IsPaused: false } when status.IsLeader(status.PublishedAt) => PostgresRole.Primary,
+            _ => null,
+        };
 
     private void Fail(SimNode node, string what) => cluster.Violations.Add("callbacks", $"{node}: {what}");
 }

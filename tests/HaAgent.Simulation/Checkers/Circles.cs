@@ -17,12 +17,10 @@ internal sealed class Circles(SimCluster cluster)
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(3);
 
     /// <summary>What one node may do within <see cref="Window"/> at the most. A loop that finds something due sleeps for 5 ms.</summary>
-    private static readonly ImmutableDictionary<int, (int Most, string What)> Bounds = ImmutableDictionary.CreateRange<int, (int, string)>(
-    [
-        new(JobStarted, (60, "jobs")),
-        new(UpkeepFailed, (60, "failures of upkeep")),
-        new(Turn, (1200, "turns")),
-    ]);
+    private static readonly ImmutableDictionary<int, (int Most, string What)> Bounds = ImmutableDictionary.CreateRange<
+        int,
+        (int, string)
+    >([new(JobStarted, (60, "jobs")), new(UpkeepFailed, (60, "failures of upkeep")), new(Turn, (1200, "turns"))]);
 
     private readonly Dictionary<(string Node, int Id), Queue<TimeSpan>> _recent = [];
 
@@ -51,7 +49,10 @@ internal sealed class Circles(SimCluster cluster)
 
         if (recent.Count > bound.Most)
         {
-            cluster.Violations.Add("rules", $"{node}: {recent.Count} {bound.What} within {Window.TotalSeconds:0} s: it goes round in a circle");
+            cluster.Violations.Add(
+                "rules",
+                $"{node}: {recent.Count} {bound.What} within {Window.TotalSeconds:0} s: it goes round in a circle"
+            );
             recent.Clear();
         }
     }

@@ -17,7 +17,10 @@ internal sealed class Consents(SimCluster cluster)
     {
         if (cluster.Plan.HasScripts && !_agreed.Contains(node))
         {
-            cluster.Violations.Add("scripts", $"{node} was promoted, and its pre_promote script has not agreed under this key");
+            cluster.Violations.Add(
+                "scripts",
+                $"{node} was promoted, and its pre_promote script has not agreed under this key"
+            );
         }
     }
 }

@@ -25,9 +25,13 @@ internal sealed class CountedLeases(SimCluster cluster, Exceptions exceptions)
         var counted = node.Host.ToRun(TimeSpan.FromTicks(leaseEnd - node.Host.Boottime));
         if (counted > kept + Drift)
         {
-            cluster.Violations.Add("lease", string.Create(
-                System.Globalization.CultureInfo.InvariantCulture,
-                $"{node} counts on lease {lease:x} for {counted.TotalSeconds:0.000} s, and the store keeps it for {kept.TotalSeconds:0.000} s"));
+            cluster.Violations.Add(
+                "lease",
+                string.Create(
+                    System.Globalization.CultureInfo.InvariantCulture,
+                    $"{node} counts on lease {lease:x} for {counted.TotalSeconds:0.000} s, and the store keeps it for {kept.TotalSeconds:0.000} s"
+                )
+            );
         }
     }
 }

@@ -36,17 +36,27 @@ internal sealed class DestructiveSteps(SimCluster cluster)
         Look();
         if (how == Removed && node.Agent is { } agent && cluster.World.Time.Now - agent.HeardTheStoreAt > Moment)
         {
-            cluster.Violations.Add("S6", $"the data directory of {node} was {how} by an agent to which the store has not answered of late");
+            cluster.Violations.Add(
+                "S6",
+                $"the data directory of {node} was {how} by an agent to which the store has not answered of late"
+            );
         }
 
         foreach (var (other, at) in _lastPrimary)
         {
-            if (other != node && other.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier && cluster.World.Time.Now - at <= Moment)
+            if (
+                other != node
+                && other.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier
+                && cluster.World.Time.Now - at <= Moment
+            )
             {
                 return;
             }
         }
 
-        cluster.Violations.Add("S5", $"the data directory of {node} was {how}, and no other server has been a primary of this cluster of late");
+        cluster.Violations.Add(
+            "S5",
+            $"the data directory of {node} was {how}, and no other server has been a primary of this cluster of late"
+        );
     }
 }

@@ -92,7 +92,8 @@ internal sealed class Exceptions(SimCluster cluster)
     {
         using var record = JsonDocument.Parse(cluster.Etcd.Find(node.MemberKey)?.Value ?? "{}");
         return node.Server.IsWritable
-            && record.RootElement.TryGetProperty("role", out var role) && role.ValueEquals("primary");
+            && record.RootElement.TryGetProperty("role", out var role)
+            && role.ValueEquals("primary");
     }
 
     private void DistrustLock(TimeSpan span)
@@ -111,5 +112,6 @@ internal sealed class Exceptions(SimCluster cluster)
     private TimeSpan TimeToHear => TimeSpan.FromSeconds(cluster.Plan.LoopWait + (2 * cluster.Plan.RetryTimeout));
 
     private bool CanHear(SimNode node) =>
-        node is { IsDown: false, Host.IsFrozen: false, Agent.Process.IsFrozen: false } && cluster.Etcd.AnswersMajorityFrom(node.Name);
+        node is { IsDown: false, Host.IsFrozen: false, Agent.Process.IsFrozen: false }
+        && cluster.Etcd.AnswersMajorityFrom(node.Name);
 }

@@ -19,7 +19,10 @@ internal sealed class GuardedWord(SimCluster cluster, Exceptions exceptions)
 
         if (before == WordState.Armed && after == WordState.Disarmed && node.Server.IsWritable && !IsTheOperators)
         {
-            cluster.Violations.Add("guard", $"the agent of {node} disarmed its guard while PostgreSQL takes writes ({node.ServerState})");
+            cluster.Violations.Add(
+                "guard",
+                $"the agent of {node} disarmed its guard while PostgreSQL takes writes ({node.ServerState})"
+            );
         }
     }
 

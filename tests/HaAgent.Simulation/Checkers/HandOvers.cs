@@ -20,8 +20,12 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
     {
         // The turn that released it is over; what counts is the last one that did more than wait.
         // What it acknowledged before its history was replaced by another's is another hand-over's.
-        _handedOver = node.LastReason == ReasonId.HandOverConfirmed && _lastAck.TryGetValue(node.Server, out var last) && node.Server.Contains(last)
-            ? (node, last, cluster.World.Time.Now) : null;
+        _handedOver =
+            node.LastReason == ReasonId.HandOverConfirmed
+            && _lastAck.TryGetValue(node.Server, out var last)
+            && node.Server.Contains(last)
+                ? (node, last, cluster.World.Time.Now)
+                : null;
     }
 
     public void Acknowledged(Ack ack) => _lastAck[ack.Server] = ack;
@@ -29,14 +33,21 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
     public void Granted(SimNode node, long? optime)
     {
         // Its directory may have gone while its request was on the way.
-        if (node.LastReason == Races.Race && optime is { } last && !exceptions.IsLockUnreliable
-            && node.Server.Directory.Branch is not null)
+        if (
+            node.LastReason == Races.Race
+            && optime is { } last
+            && !exceptions.IsLockUnreliable
+            && node.Server.Directory.Branch is not null
+        )
         {
             Checked++;
             var behind = last - (long)node.Server.Directory.Flushed.Value;
             if (behind > cluster.MaximumLag)
             {
-                cluster.Violations.Add("lag", $"{node} won the race {behind} bytes behind the last position of the leader");
+                cluster.Violations.Add(
+                    "lag",
+                    $"{node} won the race {behind} bytes behind the last position of the leader"
+                );
             }
         }
     }
@@ -56,10 +67,16 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
         }
 
         // No agent can tell two timelines of one number from each other.
-        if (!node.Server.Contains(before.Last) && !exceptions.IsLockUnreliable
-            && !Races.HasTwin(before.From.Server.Directory.Branch, node.Server.Directory.Branch?.Parent))
+        if (
+            !node.Server.Contains(before.Last)
+            && !exceptions.IsLockUnreliable
+            && !Races.HasTwin(before.From.Server.Directory.Branch, node.Server.Directory.Branch?.Parent)
+        )
         {
-            cluster.Violations.Add("hand-over", $"{node} took over from {before.From} without {before.Last.Lsn}, which {before.Last.Server.Name} had acknowledged");
+            cluster.Violations.Add(
+                "hand-over",
+                $"{node} took over from {before.From} without {before.Last.Lsn}, which {before.Last.Server.Name} had acknowledged"
+            );
         }
     }
 }

@@ -27,7 +27,11 @@ internal sealed class NeedlessStops(SimCluster cluster)
     {
         foreach (var node in cluster.Nodes)
         {
-            if (node.Agent is null or { Process.IsFrozen: true } || node.Server.Faults.DiskHangs || node.Server.Run is { Postmaster.IsFrozen: true } or { Backends.IsFrozen: true })
+            if (
+                node.Agent is null or { Process.IsFrozen: true }
+                || node.Server.Faults.DiskHangs
+                || node.Server.Run is { Postmaster.IsFrozen: true } or { Backends.IsFrozen: true }
+            )
             {
                 _heldUpAt[node] = cluster.World.Time.Now;
             }

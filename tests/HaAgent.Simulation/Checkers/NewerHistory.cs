@@ -11,8 +11,11 @@ internal sealed class NewerHistory(SimCluster cluster)
     /// </summary>
     public static bool IsNewer(SimServer server, SimServer leader)
     {
-        if (server.Directory is not { Branch: { } own, IsBroken: false } || leader.Directory.Branch is not { } theirs
-            || server.Directory.SystemIdentifier != leader.Directory.SystemIdentifier)
+        if (
+            server.Directory is not { Branch: { } own, IsBroken: false }
+            || leader.Directory.Branch is not { } theirs
+            || server.Directory.SystemIdentifier != leader.Directory.SystemIdentifier
+        )
         {
             return false;
         }
@@ -28,7 +31,8 @@ internal sealed class NewerHistory(SimCluster cluster)
             cluster.Violations.Add(
                 "newer-history",
                 $"{server.Name} on timeline {server.Directory.Branch} was {how} "
-                + $"to follow {leader.Name} on timeline {leader.Directory.Branch}");
+                    + $"to follow {leader.Name} on timeline {leader.Directory.Branch}"
+            );
         }
     }
 }

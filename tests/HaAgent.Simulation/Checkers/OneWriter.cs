@@ -46,7 +46,10 @@ internal sealed class OneWriter
 
             if (node.IsPastLeaseEnd && !_exceptions.IsPaused && !IsExcused(node))
             {
-                _cluster.Violations.Add("S2", $"{node} could acknowledge a write after the end of its lease by its own clock");
+                _cluster.Violations.Add(
+                    "S2",
+                    $"{node} could acknowledge a write after the end of its lease by its own clock"
+                );
             }
 
             if (writer is not null && !_exceptions.ExcuseTwoWriters && !IsExcused(node) && !IsExcused(writer))
@@ -66,7 +69,10 @@ internal sealed class OneWriter
         {
             if (node.Name != holder && node.Server.IsWritable && !_exceptions.IsLockUnreliable && !IsExcused(node))
             {
-                _cluster.Violations.Add("S2", $"the key was granted to {holder} while {node} could still acknowledge writes");
+                _cluster.Violations.Add(
+                    "S2",
+                    $"the key was granted to {holder} while {node} could still acknowledge writes"
+                );
             }
         }
     }

@@ -69,7 +69,8 @@ internal sealed class PromisedCommits(Violations violations)
             violations.Add(
                 "S4",
                 $"{server} was promoted after seeing {string.Join(", ", seen.Order(StringComparer.Ordinal))}: the {unseen} others of "
-                + $"{quorum.Voters.Count} voters could have confirmed a commit by themselves ({quorum.Confirmations} suffice)");
+                    + $"{quorum.Voters.Count} voters could have confirmed a commit by themselves ({quorum.Confirmations} suffice)"
+            );
         }
     }
 }

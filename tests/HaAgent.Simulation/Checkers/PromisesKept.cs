@@ -26,9 +26,11 @@ internal sealed class PromisesKept(SimCluster cluster, Exceptions exceptions)
     /// <summary>An agent has learnt something.</summary>
     public void Happened(SimAgent agent, NodeEvent happened, NodeState after)
     {
-        if (happened is not ConsentHeard { PromisedFor: not null }
+        if (
+            happened is not ConsentHeard { PromisedFor: not null }
             || after.Leadership.Authority is not NodeAuthority.Consent { Until: var until }
-            || exceptions.IsLockUnreliable)
+            || exceptions.IsLockUnreliable
+        )
         {
             return;
         }
@@ -41,9 +43,13 @@ internal sealed class PromisesKept(SimCluster cluster, Exceptions exceptions)
         {
             if (node.Promises.HoldsFor + Drift < counted)
             {
-                cluster.Violations.Add("failsafe", string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{host} goes on for {counted.TotalSeconds:0.000} s by the members' word, and {node} has promised it for {Math.Max(0, node.Promises.HoldsFor.TotalSeconds):0.000} s"));
+                cluster.Violations.Add(
+                    "failsafe",
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{host} goes on for {counted.TotalSeconds:0.000} s by the members' word, and {node} has promised it for {Math.Max(0, node.Promises.HoldsFor.TotalSeconds):0.000} s"
+                    )
+                );
             }
         }
     }

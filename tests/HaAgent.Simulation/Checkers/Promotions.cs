@@ -30,7 +30,10 @@ internal sealed class Promotions(SimCluster cluster, Exceptions exceptions, Prom
         Checked++;
         if (!IsHeldBy(node) && !promises.IsAgreed(node) && !node.HasJustThawed && !node.IsUnwatched)
         {
-            cluster.Violations.Add("S3", $"{node} takes writes from now on while the leader key holds {cluster.Leader ?? "nothing"}");
+            cluster.Violations.Add(
+                "S3",
+                $"{node} takes writes from now on while the leader key holds {cluster.Leader ?? "nothing"}"
+            );
         }
     }
 
@@ -39,7 +42,9 @@ internal sealed class Promotions(SimCluster cluster, Exceptions exceptions, Prom
 
     private bool IsGuarded(SimNode node)
     {
-        var isGuarded = node.Guard.State == WordState.Fired || (node.Guard.Deadline is { } deadline && deadline <= node.Host.Boottime);
+        var isGuarded =
+            node.Guard.State == WordState.Fired
+            || (node.Guard.Deadline is { } deadline && deadline <= node.Host.Boottime);
         if (isGuarded)
         {
             cluster.World.Count("promotion after the deadline, under an armed guard");

@@ -19,7 +19,8 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
     private readonly Dictionary<SimNode, (Branch Branch, Lsn End)> _had = [];
 
     /// <summary>What the last leader that wrote had, and what the last one had that held the key. While nobody has written since, either history may be continued.</summary>
-    private (Branch Branch, Lsn End)? _written, _held;
+    private (Branch Branch, Lsn End)? _written,
+        _held;
 
     private SimNode? _writer;
 
@@ -48,7 +49,10 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
         var last = leader is null ? null : Position(leader);
         _written = leader is null || leader == _writer ? last : _written;
         // Who took the key, never wrote, and has no history of its own stands for nothing: there may be more of what was written elsewhere.
-        _held = last is { } held && _written?.Branch.Includes(held.Branch, held.End, _written.Value.End) == true ? _written : last;
+        _held =
+            last is { } held && _written?.Branch.Includes(held.Branch, held.End, _written.Value.End) == true
+                ? _written
+                : last;
         _had.Clear();
         foreach (var node in cluster.Nodes)
         {
@@ -62,8 +66,13 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
     /// <summary>A node that did not hold the key has got it.</summary>
     public void Granted(SimNode winner)
     {
-        if (winner.LastReason != Race || _written is not { } written || _held is not { } held
-            || Position(winner) is not { } won || exceptions.IsLockUnreliable)
+        if (
+            winner.LastReason != Race
+            || _written is not { } written
+            || _held is not { } held
+            || Position(winner) is not { } won
+            || exceptions.IsLockUnreliable
+        )
         {
             return;
         }
@@ -71,23 +80,34 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
         Look();
         if (WhoHadMore(winner, won, held) is not null && WhoHadMore(winner, won, written) is var (node, had))
         {
-            cluster.Violations.Add("race", string.Create(
-                System.Globalization.CultureInfo.InvariantCulture,
-                $"{winner} won with WAL up to {won.End}, and {node}, which it could have asked, had it up to {had} when the key went"));
+            cluster.Violations.Add(
+                "race",
+                string.Create(
+                    System.Globalization.CultureInfo.InvariantCulture,
+                    $"{winner} won with WAL up to {won.End}, and {node}, which it could have asked, had it up to {had} when the key went"
+                )
+            );
         }
 
         cluster.World.Count("races judged");
     }
 
-    private (SimNode Node, Lsn Had)? WhoHadMore(SimNode winner, (Branch Branch, Lsn End) won, (Branch Branch, Lsn End) written)
+    private (SimNode Node, Lsn Had)? WhoHadMore(
+        SimNode winner,
+        (Branch Branch, Lsn End) won,
+        (Branch Branch, Lsn End) written
+    )
     {
         if (HasTwin(written.Branch, won.Branch))
         {
             return null; // two timelines of one number: no agent can tell them from each other
         }
 
-        if (cluster.Etcd.WasRolledBack && !written.Branch.Includes(won.Branch, won.End, written.End)
-            && !Tells(won.Branch))
+        if (
+            cluster.Etcd.WasRolledBack
+            && !written.Branch.Includes(won.Branch, won.End, written.End)
+            && !Tells(won.Branch)
+        )
         {
             return null; // the store has forgotten where the histories parted
         }
@@ -95,8 +115,14 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
         foreach (var (node, had) in _had)
         {
             // What the leader had not written is a branch that the cluster has left: it does not count, however long it is.
-            if (node != winner && MayLead(node) && !won.Branch.Includes(had.Branch, had.End, won.End) && written.Branch.Includes(had.Branch, had.End, written.End)
-                && cluster.World.Time.Now - _outOfReach.GetValueOrDefault((winner, node), TimeSpan.MinValue / 2) >= Clear)
+            if (
+                node != winner
+                && MayLead(node)
+                && !won.Branch.Includes(had.Branch, had.End, won.End)
+                && written.Branch.Includes(had.Branch, had.End, written.End)
+                && cluster.World.Time.Now - _outOfReach.GetValueOrDefault((winner, node), TimeSpan.MinValue / 2)
+                    >= Clear
+            )
             {
                 return (node, had.End);
             }
@@ -157,11 +183,19 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
 
     /// <summary>It has a position to tell, and could lead itself.</summary>
     private bool CanTell(SimNode node) =>
-        node is { IsDown: false, Guard.CannotStart: false, Agent.Process.IsFrozen: false, Host.IsFrozen: false, Server: { Faults.DiskHangs: false, Run: { IsInRecovery: true } run } }
+        node
+            is {
+                IsDown: false,
+                Guard.CannotStart: false,
+                Agent.Process.IsFrozen: false,
+                Host.IsFrozen: false,
+                Server: { Faults.DiskHangs: false, Run: { IsInRecovery: true } run }
+            }
         && run is { Accepts: true, Postmaster: { IsDead: false, IsFrozen: false }, Backends.IsFrozen: false }
         && cluster.Etcd.AnswersMajorityFrom(node.Name);
 
     private bool CanAsk(SimNode asks, SimNode tells) =>
         asks is { Host.IsFrozen: false, Agent.Process.IsFrozen: false }
-        && cluster.World.Network.IsCalm(asks.Name, tells.Name) && cluster.World.Network.IsCalm(tells.Name, asks.Name);
+        && cluster.World.Network.IsCalm(asks.Name, tells.Name)
+        && cluster.World.Network.IsCalm(tells.Name, asks.Name);
 }

@@ -11,6 +11,10 @@ internal sealed record StoredSync(string Leader, int Quorum, string[] Standbys)
         return new(
             record.RootElement.GetProperty("leader").GetString() ?? "",
             record.RootElement.GetProperty("quorum").GetInt32(),
-            (record.RootElement.GetProperty("sync_standby").GetString() ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries));
+            (record.RootElement.GetProperty("sync_standby").GetString() ?? "").Split(
+                ',',
+                StringSplitOptions.RemoveEmptyEntries
+            )
+        );
     }
 }

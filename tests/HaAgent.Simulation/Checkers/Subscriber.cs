@@ -27,8 +27,12 @@ internal sealed class Subscriber(SimCluster cluster)
             (_isAway, _changesAt) = (!_isAway, now + _chance.Seconds(2, 40));
         }
 
-        if (_isAway || cluster.LeaderNode is not { Server: { IsWritable: true, Directory: var directory } } leader
-            || directory.Slots.GetValueOrDefault(ClusterPlan.LogicalSlot) is not { IsPhysical: false, IsLost: false } slot)
+        if (
+            _isAway
+            || cluster.LeaderNode is not { Server: { IsWritable: true, Directory: var directory } } leader
+            || directory.Slots.GetValueOrDefault(ClusterPlan.LogicalSlot)
+                is not { IsPhysical: false, IsLost: false } slot
+        )
         {
             return;
         }
@@ -47,7 +51,10 @@ internal sealed class Subscriber(SimCluster cluster)
         }
         else if (slot.Confirmed > _position)
         {
-            cluster.Violations.Add("slots", $"the logical slot of {leader} is at {slot.Confirmed}, and its subscriber has only what comes before {_position}");
+            cluster.Violations.Add(
+                "slots",
+                $"the logical slot of {leader} is at {slot.Confirmed}, and its subscriber has only what comes before {_position}"
+            );
         }
         else if (leader != _publisher)
         {

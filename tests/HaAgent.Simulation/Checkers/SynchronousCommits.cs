@@ -84,22 +84,33 @@ internal sealed class SynchronousCommits
             _promised.Forget(); // the operator insists
         }
 
-        if (winner.LastReason != Races.Race || winner.Agent is not { } agent || _sync is not { } sync
-            || sync.Leader == winner.Name || IsExcused
-            || _exceptions.IsLockUnreliable)
+        if (
+            winner.LastReason != Races.Race
+            || winner.Agent is not { } agent
+            || _sync is not { } sync
+            || sync.Leader == winner.Name
+            || IsExcused
+            || _exceptions.IsLockUnreliable
+        )
         {
             return;
         }
 
-        var seen = _heard[agent].Values.Where(reading => reading.Answer is PeerAnswer.Answered { Position.IsKnown: true }).Select(reading => reading.Name.Value)
-            .Append(winner.Name).ToHashSet();
+        var seen = _heard[agent]
+            .Values.Where(reading => reading.Answer is PeerAnswer.Answered { Position.IsKnown: true })
+            .Select(reading => reading.Name.Value)
+            .Append(winner.Name)
+            .ToHashSet();
         if (!seen.Contains(sync.Leader) && winner.Name != _lastPrimary) // who led has everything, whether it could write its name into /sync or not
         {
             _cluster.World.Count("elections by synchronous standbys judged");
             _promised.Promoted(
                 winner.Name,
-                sync.Standbys.Length == 0 ? new(new HashSet<string> { sync.Leader }, 1) : new(sync.Standbys.ToHashSet(), sync.Standbys.Length - sync.Quorum),
-                seen);
+                sync.Standbys.Length == 0
+                    ? new(new HashSet<string> { sync.Leader }, 1)
+                    : new(sync.Standbys.ToHashSet(), sync.Standbys.Length - sync.Quorum),
+                seen
+            );
         }
     }
 
@@ -126,7 +137,9 @@ internal sealed class SynchronousCommits
     /// A rollback or an edit of the leader key does not release the running primary from its promise.
     /// </summary>
     private bool HasLostItsKeyUnawares(Postgres.SimServer server) =>
-        server.Name == _lastPrimary && _exceptions.IsLockUnreliable && !_exceptions.ExcuseTwoWriters
+        server.Name == _lastPrimary
+        && _exceptions.IsLockUnreliable
+        && !_exceptions.ExcuseTwoWriters
         && _cluster.Find(server.Name) is { HasJustThawed: false, IsUnwatched: false };
 
     private void NoteWhoCaughtUp(Ack ack)
@@ -147,13 +160,18 @@ internal sealed class SynchronousCommits
         }
 
         // The leader cannot know at once that a standby went back. That standby itself must stay out of elections.
-        var lacking = sync.Standbys
-            .Where(name => _cluster.Find(name)?.Server
-                is { Run.IsInRecovery: true, Directory.WentBack: false } standby && !standby.Contains(ack))
+        var lacking = sync
+            .Standbys.Where(name =>
+                _cluster.Find(name)?.Server is { Run.IsInRecovery: true, Directory.WentBack: false } standby
+                && !standby.Contains(ack)
+            )
             .ToArray();
         if (lacking.Length > sync.Quorum)
         {
-            _cluster.Violations.Add("S4", $"/sync lets {string.Join(" or ", lacking)} lead after {sync.Leader}, which lack its last commit (quorum {sync.Quorum})");
+            _cluster.Violations.Add(
+                "S4",
+                $"/sync lets {string.Join(" or ", lacking)} lead after {sync.Leader}, which lack its last commit (quorum {sync.Quorum})"
+            );
         }
     }
 }

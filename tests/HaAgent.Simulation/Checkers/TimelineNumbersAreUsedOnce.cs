@@ -37,12 +37,18 @@ internal sealed class TimelineNumbersAreUsedOnce(SimCluster cluster)
             _untold.Add(branch);
         }
 
-        if (_used.TryAdd((server.Directory.SystemIdentifier, branch.Number.Value), branch) || _used[(server.Directory.SystemIdentifier, branch.Number.Value)] == branch)
+        if (
+            _used.TryAdd((server.Directory.SystemIdentifier, branch.Number.Value), branch)
+            || _used[(server.Directory.SystemIdentifier, branch.Number.Value)] == branch
+        )
         {
             cluster.World.Count("timelines judged");
         }
-        else if (!_byHand.Contains(server) && !cluster.Etcd.WasRolledBack
-            && !_untold.Contains(_used[(server.Directory.SystemIdentifier, branch.Number.Value)]))
+        else if (
+            !_byHand.Contains(server)
+            && !cluster.Etcd.WasRolledBack
+            && !_untold.Contains(_used[(server.Directory.SystemIdentifier, branch.Number.Value)])
+        )
         {
             cluster.Violations.Add("S7", $"{server.Name} has begun a second timeline {branch.Number}");
         }

@@ -20,7 +20,10 @@ internal sealed class TrueAnswers(SimCluster cluster)
         var now = cluster.Etcd.Find(SimCluster.Prefix + key);
         if (deletes ? now is null : now?.ModRevision == errand.Revision)
         {
-            cluster.Violations.Add("answers", $"{node} is told that {key} was not {(deletes ? "deleted" : "written")}, and it was, at revision {errand.Revision}");
+            cluster.Violations.Add(
+                "answers",
+                $"{node} is told that {key} was not {(deletes ? "deleted" : "written")}, and it was, at revision {errand.Revision}"
+            );
         }
     }
 }

@@ -14,7 +14,12 @@ namespace HaAgent.Simulation.Checkers;
 /// The evidence is judged at the decision, and the violation is reported if the server becomes writable.
 /// </remarks>
 internal sealed class WriteGate(
-    SimCluster cluster, Exceptions exceptions, Contacts contacts, ManualFailovers failovers, Races races)
+    SimCluster cluster,
+    Exceptions exceptions,
+    Contacts contacts,
+    ManualFailovers failovers,
+    Races races
+)
 {
     /// <summary>A member's position counts once it has had it this long, so that any poll must have seen it.</summary>
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5);
@@ -73,7 +78,8 @@ internal sealed class WriteGate(
         }
 
         cluster.World.Count("gates judged");
-        var peers = contacts.ReachableFrom(node)
+        var peers = contacts
+            .ReachableFrom(node)
             .Where(peer => peer.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier)
             .ToArray();
         _traces[node].Finding = OtherPrimary(peers)
@@ -152,7 +158,10 @@ internal sealed class WriteGate(
         var rivals = isPromotion ? peers.Intersect(_traces[node].ReachableAtGrant).Where(races.MayLead) : peers;
         foreach (var peer in rivals)
         {
-            var hasMore = _traces[peer].Settled is var (branch, end) && end > own.Written && end.IsRecordEnd
+            var hasMore =
+                _traces[peer].Settled is var (branch, end)
+                && end > own.Written
+                && end.IsRecordEnd
                 && branch.Includes(own.Branch!, own.Written, end); // checked in Decided
             if (hasMore)
             {

@@ -46,14 +46,14 @@ internal sealed class Clients(SimCluster cluster)
     }
 
     private void Next() => cluster.World.Time.After(_chance.Milliseconds(20, 200), () =>
-    {
-        AboutToWrite?.Invoke();
-        foreach (var node in cluster.Nodes)
         {
-            Attempts++;
-            Write(node);
-        }
+            AboutToWrite?.Invoke();
+            foreach (var node in cluster.Nodes)
+            {
+                Attempts++;
+                Write(node);
+            }
 
-        Next();
-    });
+            Next();
+        });
 }

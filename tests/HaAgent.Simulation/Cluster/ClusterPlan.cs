@@ -81,7 +81,14 @@ internal sealed record ClusterPlan
     {
         var chance = Chance.Of(seed, "plan");
         var servers = chance.OneOf([2, 3, 3, 3, 3, 5]);
-        var (ttl, loopWait, retryTimeout) = chance.OneOf<(int, int, int)>([(30, 10, 10), (30, 10, 10), (20, 5, 5), (20, 10, 5), (20, 1, 3), (40, 10, 15)]);
+        var (ttl, loopWait, retryTimeout) = chance.OneOf<(int, int, int)>([
+            (30, 10, 10),
+            (30, 10, 10),
+            (20, 5, 5),
+            (20, 10, 5),
+            (20, 1, 3),
+            (40, 10, 15),
+        ]);
         if (Chance.Of(seed, "short times").Happens(0.08))
         {
             (ttl, loopWait, retryTimeout) = (5, 1, 1);
@@ -117,29 +124,46 @@ internal sealed record ClusterPlan
     }
 
     /// <summary>The document that a founder writes to <c>/config</c>.</summary>
-    public string Config(bool pause = false) => string.Create(CultureInfo.InvariantCulture, $$$"""
-        {"ttl":{{{Ttl}}},"loop_wait":{{{LoopWait}}},"retry_timeout":{{{RetryTimeout}}},"maximum_lag_on_failover":{{{MaximumLag}}},
-        {{{(SyncMode == "off" ? "" : $"\"synchronous_mode\":\"{SyncMode}\",\"synchronous_mode_strict\":{(IsStrict ? "true" : "false")},\"synchronous_node_count\":{SyncNodes},")}}}
-        {{{(RaceBackoff > 0 ? $"\"primary_race_backoff\":{RaceBackoff}," : "")}}}
-        {{{(Failsafe ? "\"failsafe_mode\":true," : "")}}}
-        "primary_start_timeout":{{{PrimaryStartTimeout}}},"check_timeline":{{{(CheckTimeline ? "true" : "false")}}},{{{(pause ? "\"pause\":true," : "")}}}
-        {{{Slots}}}
-        "postgresql":{{{{(HasScripts ? "\"pre_promote\":\"ask\",\"before_stop\":\"drain\"," : "")}}}"use_pg_rewind":{{{(UsePgRewind ? "true" : "false")}}},"use_slots":true,
-        "remove_data_directory_on_rewind_failure":{{{(MayDiscard ? "true" : "false")}}},
-        "remove_data_directory_on_diverged_timelines":{{{(MayDiscard ? "true" : "false")}}}}}
-        """).ReplaceLineEndings("");
+    public string Config(bool pause = false) =>
+        string.Create(
+                CultureInfo.InvariantCulture,
+                $$$"""
+                {"ttl":{{{Ttl}}},"loop_wait":{{{LoopWait}}},"retry_timeout":{{{RetryTimeout}}},"maximum_lag_on_failover":{{{MaximumLag}}},
+                {{{(
+                    SyncMode == "off"
+                        ? ""
+                        : $"\"synchronous_mode\":\"{SyncMode}\",\"synchronous_mode_strict\":{(IsStrict ? "true" : "false")},\"synchronous_node_count\":{SyncNodes},"
+                )}}}
+                {{{(RaceBackoff > 0 ? $"\"primary_race_backoff\":{RaceBackoff}," : "")}}}
+                {{{(Failsafe ? "\"failsafe_mode\":true," : "")}}}
+                "primary_start_timeout":{{{PrimaryStartTimeout}}},"check_timeline":{{{(
+                    CheckTimeline ? "true" : "false"
+                )}}},{{{(pause ? "\"pause\":true," : "")}}}
+                {{{Slots}}}
+                "postgresql":{{{{(
+                    HasScripts ? "\"pre_promote\":\"ask\",\"before_stop\":\"drain\"," : ""
+                )}}}"use_pg_rewind":{{{(UsePgRewind ? "true" : "false")}}},"use_slots":true,
+                "remove_data_directory_on_rewind_failure":{{{(MayDiscard ? "true" : "false")}}},
+                "remove_data_directory_on_diverged_timelines":{{{(MayDiscard ? "true" : "false")}}}}}
+                """
+            )
+            .ReplaceLineEndings("");
 
-    private string Slots => (HasPhysicalSlot, HasLogicalSlot) switch
-    {
-        (false, false) => "",
-        (true, false) => """ "slots":{"archive":{"type":"physical"}},""",
-        (false, true) => """ "slots":{"reports":{"type":"logical","database":"app","plugin":"pgoutput"}},""",
-        (true, true) => """ "slots":{"archive":null,"reports":{"database":"app","plugin":"pgoutput"}},""",
-    };
+    private string Slots =>
+        (HasPhysicalSlot, HasLogicalSlot) switch
+        {
+            (false, false) => "",
+            (true, false) => """ "slots":{"archive":{"type":"physical"}},""",
+            (false, true) => """ "slots":{"reports":{"type":"logical","database":"app","plugin":"pgoutput"}},""",
+            (true, true) => """ "slots":{"archive":null,"reports":{"database":"app","plugin":"pgoutput"}},""",
+        };
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"{Servers} servers, {EtcdMembers} {(OldEtcd ? "old " : "")}etcd members {(EtcdApart ? "apart" : "beside them")}, ttl {Ttl}, loop_wait {LoopWait}, "
-        + $"retry_timeout {RetryTimeout}, pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout}, check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, "
-        + $"scripts {HasScripts}, login {HasLogin}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {SyncMode}{(SyncMode == "off" ? "" : $" {SyncNodes}{(IsStrict ? " strict" : "")}")}"
-        + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Servers} servers, {EtcdMembers} {(OldEtcd ? "old " : "")}etcd members {(EtcdApart ? "apart" : "beside them")}, ttl {Ttl}, loop_wait {LoopWait}, "
+                + $"retry_timeout {RetryTimeout}, pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout}, check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, "
+                + $"scripts {HasScripts}, login {HasLogin}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {SyncMode}{(SyncMode == "off" ? "" : $" {SyncNodes}{(IsStrict ? " strict" : "")}")}"
+                + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
+        );
 }

@@ -34,11 +34,16 @@ internal sealed class SimCluster
         Violations = new(world);
         Scripts = new(plan.ScriptsTake) { MayRefuse = plan.ScriptsTake is null };
         var rates = world.Stream("clock rates");
-        var hosts = Enumerable.Range(1, plan.Servers)
+        var hosts = Enumerable
+            .Range(1, plan.Servers)
             .Select(i => new SimHost(world, $"n{i}", 1 + (((rates.Fraction() * 2) - 1) * plan.Drift)))
             .ToArray();
-        EtcdHosts = [.. Enumerable.Range(0, plan.EtcdMembers)
-            .Select(i => !plan.EtcdApart && i < hosts.Length ? hosts[i] : new SimHost(world, $"etcd{i + 1}"))];
+        EtcdHosts =
+        [
+            .. Enumerable
+                .Range(0, plan.EtcdMembers)
+                .Select(i => !plan.EtcdApart && i < hosts.Length ? hosts[i] : new SimHost(world, $"etcd{i + 1}")),
+        ];
         Etcd = new(world, EtcdHosts) { Version = plan.OldEtcd ? "3.5.9" : "3.5.17" };
         if (plan.HasLogin)
         {
@@ -101,7 +106,9 @@ internal sealed class SimCluster
     public event Action<SimNode, SimDirectory>? WholeDiskReverted;
 
     /// <summary>All agents run, every standby streams from a writable leader, and etcd has a quorum.</summary>
-    public bool IsHealthy => Etcd.HasQuorum && LeaderNode is { Server.IsWritable: true } leader
+    public bool IsHealthy =>
+        Etcd.HasQuorum
+        && LeaderNode is { Server.IsWritable: true } leader
         && Nodes.All(node => node.Agent is { IsToldToEnd: false } && (node == leader || node.StreamsFrom(leader)));
 
     /// <summary>The leader key's value in the store's true state; null when there is none.</summary>
@@ -169,7 +176,9 @@ internal sealed class SimCluster
     /// <summary>Unless its machine is off, or it runs.</summary>
     public void StartEtcd(SimMember member)
     {
-        if (member.Process.IsDead && Nodes.FirstOrDefault(node => node.Host == member.Host) is null or { IsDown: false })
+        if (
+            member.Process.IsDead && Nodes.FirstOrDefault(node => node.Host == member.Host) is null or { IsDown: false }
+        )
         {
             member.Start();
         }
@@ -181,7 +190,10 @@ internal sealed class SimCluster
     /// <param name="candidate">Null: anybody.</param>
     public void Switchover(SimNode leader, SimNode? candidate)
     {
-        Ask(leader, new OperatorRequest.Switchover(new(leader.Name), candidate is null ? NodeName.Nobody : new(candidate.Name)));
+        Ask(
+            leader,
+            new OperatorRequest.Switchover(new(leader.Name), candidate is null ? NodeName.Nobody : new(candidate.Name))
+        );
     }
 
     /// <summary>Of all that were in force, seconds: a lease may be as long.</summary>
@@ -213,30 +225,36 @@ internal sealed class SimCluster
     /// <summary>DELETE /switchover: one that still waits for its time is emptied.</summary>
     public void WithdrawSwitchover()
     {
-        if (Etcd.Find(Prefix + "failover") is { Value: var value } && value.Contains("scheduled_at", StringComparison.Ordinal))
+        if (
+            Etcd.Find(Prefix + "failover") is { Value: var value }
+            && value.Contains("scheduled_at", StringComparison.Ordinal)
+        )
         {
             Etcd.Faults.Put(Prefix + "failover", "{}");
         }
     }
 
     /// <summary>What haagentctl goes by.</summary>
-    public bool ShowsPause => Etcd.Find(Prefix + "config")?.Value.Contains("\"pause\"", StringComparison.Ordinal) == true;
+    public bool ShowsPause =>
+        Etcd.Find(Prefix + "config")?.Value.Contains("\"pause\"", StringComparison.Ordinal) == true;
 
     /// <summary>haagentctl edit-config, by an operator whose own way to etcd is never cut.</summary>
     public void PutConfig(bool pause)
     {
         LastRequestAt = World.Time.Now;
         _paused = pause;
-        var document = (Plan with
-        {
-            Ttl = Times.Ttl,
-            LoopWait = Times.LoopWait,
-            RetryTimeout = Times.RetryTimeout,
-            SyncMode = Synchronous.Mode,
-            IsStrict = Synchronous.IsStrict,
-            SyncNodes = Synchronous.Nodes,
-            Failsafe = IsFailsafe,
-        }).Config(pause);
+        var document = (
+            Plan with
+            {
+                Ttl = Times.Ttl,
+                LoopWait = Times.LoopWait,
+                RetryTimeout = Times.RetryTimeout,
+                SyncMode = Synchronous.Mode,
+                IsStrict = Synchronous.IsStrict,
+                SyncNodes = Synchronous.Nodes,
+                Failsafe = IsFailsafe,
+            }
+        ).Config(pause);
         Etcd.Faults.Put(Prefix + "config", document);
         World.Time.After(TimeSpan.FromSeconds(2), () =>
         {
@@ -286,7 +304,8 @@ internal sealed class SimCluster
 
     internal void BetweenSteps(SimNode node) => Stepped?.Invoke(node);
 
-    internal void OnRefused(SimNode node, string key, bool deletes, Errand errand) => Refused?.Invoke(node, key, deletes, errand);
+    internal void OnRefused(SimNode node, string key, bool deletes, Errand errand) =>
+        Refused?.Invoke(node, key, deletes, errand);
 
     internal void OnAgreed(SimNode node) => Agreed?.Invoke(node);
 
@@ -297,7 +316,8 @@ internal sealed class SimCluster
         Told?.Invoke(node, news);
     }
 
-    internal void OnHappened(SimAgent agent, NodeEvent happened, NodeState after) => Happened?.Invoke(agent, happened, after);
+    internal void OnHappened(SimAgent agent, NodeEvent happened, NodeState after) =>
+        Happened?.Invoke(agent, happened, after);
 
     internal void OnTurned(SimNode node, NodeStatus status)
     {

@@ -34,14 +34,25 @@ internal sealed class SimNode
         MemberKey = $"{SimCluster.Prefix}members/{host.Name}";
         Guard = new(host, server)
         {
-            Watchdog = cluster.Plan.WatchdogMargin is not { } margin ? null
-                : new(host, () => margin < 0 ? TimeSpan.FromSeconds(cluster.Times.Ttl) / 2 : TimeSpan.FromSeconds(margin), ResetHost),
+            Watchdog = cluster.Plan.WatchdogMargin is not { } margin
+                ? null
+                : new(
+                    host,
+                    () => margin < 0 ? TimeSpan.FromSeconds(cluster.Times.Ttl) / 2 : TimeSpan.FromSeconds(margin),
+                    ResetHost
+                ),
         };
         Promises = new(host);
         Record = new(server.Faults);
         _around = new()
         {
-            Identity = new NodeIdentity(new NodeName(host.Name), SimCluster.Scope, $"postgres://{host}:5432/postgres", $"http://{host}:8008/patroni", null),
+            Identity = new NodeIdentity(
+                new NodeName(host.Name),
+                SimCluster.Scope,
+                $"postgres://{host}:5432/postgres",
+                $"http://{host}:8008/patroni",
+                null
+            ),
             Etcd = EtcdSection(cluster),
             ConnectToEtcd = (process, address) => cluster.Etcd.Connect(process, address),
             AttachToServer = (process, clock) => new SimPostgres(server, process, clock),
@@ -85,7 +96,10 @@ internal sealed class SimNode
 
     /// <summary>Agent and guard are both dead or stopped, while the machine runs, and no watchdog device would reset it.</summary>
     public bool IsUnwatched =>
-        Guard.Watchdog is null && !Host.IsFrozen && Guard.Process is null or { IsFrozen: true } && Agent is null or { Process.IsFrozen: true };
+        Guard.Watchdog is null
+        && !Host.IsFrozen
+        && Guard.Process is null or { IsFrozen: true }
+        && Agent is null or { Process.IsFrozen: true };
 
     /// <summary>The whole host was frozen, and its guard or agent may not have made its first step yet.</summary>
     public bool HasJustThawed => Host.ThawedAt is { } thawed && World.Time.Now - thawed <= FirstStep;
@@ -155,26 +169,31 @@ internal sealed class SimNode
     }
 
     /// <summary>For a report.</summary>
-    public string ServerState => Server switch
-    {
-        { Run: null, Tool: not null } => "a tool works on its directory",
-        { Run: null } => $"down, {Server.Directory.Content}, {Server.Directory.State}",
-        { Run: { IsInRecovery: true } run } =>
-            $"in recovery on {Server.Directory.Branch}, {(run.Receiver.IsStreaming ? "streaming" : $"not streaming: {run.Receiver.Problem}")}",
-        { IsWritable: true } => $"takes writes on {Server.Directory.Branch}",
-        _ => $"takes no writes on {Server.Directory.Branch}",
-    };
+    public string ServerState =>
+        Server switch
+        {
+            { Run: null, Tool: not null } => "a tool works on its directory",
+            { Run: null } => $"down, {Server.Directory.Content}, {Server.Directory.State}",
+            { Run: { IsInRecovery: true } run } =>
+                $"in recovery on {Server.Directory.Branch}, {(run.Receiver.IsStreaming ? "streaming" : $"not streaming: {run.Receiver.Problem}")}",
+            { IsWritable: true } => $"takes writes on {Server.Directory.Branch}",
+            _ => $"takes no writes on {Server.Directory.Branch}",
+        };
 
     /// <summary>In recovery, and fed by that one.</summary>
     public bool StreamsFrom(SimNode upstream) =>
-        Server.Run is { IsInRecovery: true, Receiver.IsStreaming: true } && Server.Directory.UpstreamUrl == upstream.Server.ConnUrl
+        Server.Run is { IsInRecovery: true, Receiver.IsStreaming: true }
+        && Server.Directory.UpstreamUrl == upstream.Server.ConnUrl
         && Server.Directory.Branch == upstream.Server.Directory.Branch;
 
     private SimWorld World => Host.World;
 
     private static JsonObject EtcdSection(SimCluster cluster)
     {
-        var section = new JsonObject { ["hosts"] = new JsonArray([.. cluster.EtcdHosts.Select(host => (JsonNode)$"{host}:2379")]) };
+        var section = new JsonObject
+        {
+            ["hosts"] = new JsonArray([.. cluster.EtcdHosts.Select(host => (JsonNode)$"{host}:2379")]),
+        };
         if (cluster.Plan.HasLogin)
         {
             (section["username"], section["password"]) = SimCluster.EtcdLogin;
@@ -196,7 +215,9 @@ internal sealed class SimNode
 
     private void OnTurned(NodeStatus status)
     {
-        LastReason = status.Decision.Reason.Id is var reason and not ReasonId.LeaseRequestUnderWay ? reason : LastReason;
+        LastReason = status.Decision.Reason.Id is var reason and not ReasonId.LeaseRequestUnderWay
+            ? reason
+            : LastReason;
         _cluster.OnTurned(this, status);
     }
 

@@ -12,7 +12,8 @@ internal sealed record EtcdSnapshot(
     long CompactedAt,
     ImmutableArray<KeyValue> Keys,
     ImmutableArray<KeyChange> History,
-    ImmutableDictionary<long, long> LeaseTtls)
+    ImmutableDictionary<long, long> LeaseTtls
+)
 {
     public static readonly EtcdSnapshot Empty = new(1, -1, [], [], ImmutableDictionary<long, long>.Empty);
 

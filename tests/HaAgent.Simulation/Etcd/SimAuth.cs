@@ -21,21 +21,26 @@ internal sealed class SimAuth
     public string NewToken() => string.Create(CultureInfo.InvariantCulture, $"{_generation}.{++_tokens}");
 
     /// <summary>Null when the request may pass. Keepalives, the version and the list of members are for everybody.</summary>
-    public GrpcStatus? Judge(IMessage request, string? token) => request switch
-    {
-        AuthenticateRequest when User is null => Refused(StatusCode.FailedPrecondition, "authentication is not enabled"),
-        AuthenticateRequest login => User == (login.Name, login.Password)
-            ? null
-            : Refused(StatusCode.InvalidArgument, "authentication failed, invalid user ID or password"),
-        LeaseKeepAliveRequest or StatusRequest or MemberListRequest => null,
-        _ when User is null => null,
-        LeaseGrantRequest when token is null => null,
-        _ when token is null => Refused(StatusCode.InvalidArgument, "user name is empty"),
-        _ => IsValid(token) ? null : Refused(StatusCode.Unauthenticated, "invalid auth token"),
-    };
+    public GrpcStatus? Judge(IMessage request, string? token) =>
+        request switch
+        {
+            AuthenticateRequest when User is null => Refused(
+                StatusCode.FailedPrecondition,
+                "authentication is not enabled"
+            ),
+            AuthenticateRequest login => User == (login.Name, login.Password)
+                ? null
+                : Refused(StatusCode.InvalidArgument, "authentication failed, invalid user ID or password"),
+            LeaseKeepAliveRequest or StatusRequest or MemberListRequest => null,
+            _ when User is null => null,
+            LeaseGrantRequest when token is null => null,
+            _ when token is null => Refused(StatusCode.InvalidArgument, "user name is empty"),
+            _ => IsValid(token) ? null : Refused(StatusCode.Unauthenticated, "invalid auth token"),
+        };
 
     private bool IsValid(string token) =>
         token.StartsWith(string.Create(CultureInfo.InvariantCulture, $"{_generation}."), StringComparison.Ordinal);
 
-    private static GrpcStatus Refused(StatusCode code, string why) => new(code, $"etcdserver: {why}", GrpcOrigin.Server);
+    private static GrpcStatus Refused(StatusCode code, string why) =>
+        new(code, $"etcdserver: {why}", GrpcOrigin.Server);
 }

@@ -43,8 +43,7 @@ internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess cal
         _deadline = SimDeadline.Start(Caller, timeout, status => Arrive(0, status, null));
         if (stop.CanBeCanceled)
         {
-            _stopping = stop.UnsafeRegister(
-                static (call, token) => ((SimUnaryCall<TResponse>)call!).Stop(token), this);
+            _stopping = stop.UnsafeRegister(static (call, token) => ((SimUnaryCall<TResponse>)call!).Stop(token), this);
         }
 
         return _answer.Task;
@@ -54,18 +53,20 @@ internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess cal
     {
         if (End())
         {
-            _answer.TrySetResult(message is TResponse answer ? GrpcReply<TResponse>.Of(answer) : GrpcReply<TResponse>.Failed(status));
+            _answer.TrySetResult(
+                message is TResponse answer ? GrpcReply<TResponse>.Of(answer) : GrpcReply<TResponse>.Failed(status)
+            );
         }
     }
 
     // Off the stack of whoever cancels, as with a real connection.
     private void Stop(CancellationToken stop) => Caller.After(TimeSpan.Zero, () =>
-    {
-        if (End())
         {
-            _answer.TrySetCanceled(stop);
-        }
-    });
+            if (End())
+            {
+                _answer.TrySetCanceled(stop);
+            }
+        });
 
     private bool End()
     {
@@ -90,9 +91,15 @@ internal static class SimDeadline
     public static Scheduled Start(SimProcess caller, TimeSpan timeout, Action<GrpcStatus> passed)
     {
         var span = timeout > Smallest ? timeout : Smallest;
-        return caller.After(
-            caller.Host.ToRun(span) + TimeSpan.FromTicks(1),
-            () => passed(GrpcStatus.TimedOut(string.Create(
-                System.Globalization.CultureInfo.InvariantCulture, $"no answer within {span.TotalSeconds:0.0##} s"))));
+        return caller.After(caller.Host.ToRun(span) + TimeSpan.FromTicks(1), () =>
+            passed(
+                GrpcStatus.TimedOut(
+                    string.Create(
+                        System.Globalization.CultureInfo.InvariantCulture,
+                        $"no answer within {span.TotalSeconds:0.0##} s"
+                    )
+                )
+            )
+        );
     }
 }

@@ -67,7 +67,8 @@ internal sealed class SimCalls(SimMember self, SimEtcd cluster, Chance chance)
                 self.Server.Fail(
                     call,
                     isLate ? StatusCode.DeadlineExceeded : StatusCode.Unavailable,
-                    isLate ? "context deadline exceeded" : "etcdserver: no leader");
+                    isLate ? "context deadline exceeded" : "etcdserver: no leader"
+                );
             }
         }
     }

@@ -14,7 +14,11 @@ internal sealed class SimChannel(SimEtcd cluster, SimProcess caller, SimMember m
     private bool _disposed;
 
     public Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
-        GrpcMethod<TRequest, TResponse> method, TRequest request, GrpcCall call, CancellationToken stop)
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        GrpcCall call,
+        CancellationToken stop
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -69,7 +73,12 @@ internal sealed class SimChannel(SimEtcd cluster, SimProcess caller, SimMember m
             return;
         }
 
-        cluster.Wire.Send(caller.Host, member.Host, () => member.Server.Arrive(call), () => cluster.IsWorthSending(call));
+        cluster.Wire.Send(
+            caller.Host,
+            member.Host,
+            () => member.Server.Arrive(call),
+            () => cluster.IsWorthSending(call)
+        );
     }
 
     // Off the stack of whoever disposes.

@@ -43,7 +43,13 @@ internal enum CommandKind
 /// <summary>A proposal: what is asked of the replicated state, and who waits for its outcome.</summary>
 /// <param name="Lease">Of a grant (chosen by the member that was asked) or a revocation.</param>
 /// <param name="Call">Who waits, at the member that was asked; null: nobody.</param>
-internal sealed record SimCommand(CommandKind Kind, IMessage? Request, KeyCause Cause, long Lease = 0, SimCall? Call = null);
+internal sealed record SimCommand(
+    CommandKind Kind,
+    IMessage? Request,
+    KeyCause Cause,
+    long Lease = 0,
+    SimCall? Call = null
+);
 
 /// <summary>What a command came to. The answer has no header yet: the member that gives it adds its own.</summary>
 /// <param name="Answer">Null exactly when the status is not OK, or nobody needs one.</param>

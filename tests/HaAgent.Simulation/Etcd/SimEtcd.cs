@@ -103,12 +103,15 @@ internal sealed class SimEtcd
     public event Action? EndedByOthers;
 
     /// <param name="member">0 and up.</param>
-    public Uri ClientUrl(int member) => new(string.Create(CultureInfo.InvariantCulture, $"http://{Members[member].Name}:2379/"));
+    public Uri ClientUrl(int member) =>
+        new(string.Create(CultureInfo.InvariantCulture, $"http://{Members[member].Name}:2379/"));
 
     /// <summary>What carries gRPC from a process to a member.</summary>
     public IGrpcChannel Connect(SimProcess caller, Uri address)
     {
-        var member = Members.Single(member => string.Equals(member.Name, address.Host, StringComparison.OrdinalIgnoreCase));
+        var member = Members.Single(member =>
+            string.Equals(member.Name, address.Host, StringComparison.OrdinalIgnoreCase)
+        );
         return new SimChannel(this, caller, member);
     }
 
@@ -122,12 +125,15 @@ internal sealed class SimEtcd
 
         var leader = RaftLeader!;
         return Members.Any(member =>
-            member.IsUp && World.Network.ReachBoth(host, member.Name) && (member == leader || AreLinked(member, leader)));
+            member.IsUp && World.Network.ReachBoth(host, member.Name) && (member == leader || AreLinked(member, leader))
+        );
     }
 
     /// <summary>A key as it is now, by its full path; null: there is none.</summary>
     public StoredKey? Find(string path) =>
-        Store.Find(path) is { } key ? new(path, key.Value.ToStringUtf8(), key.ModRevision, key.CreateRevision, key.Lease) : null;
+        Store.Find(path) is { } key
+            ? new(path, key.Value.ToStringUtf8(), key.ModRevision, key.CreateRevision, key.Lease)
+            : null;
 
     /// <summary>Who holds the leader key below a prefix (<c>/service/batman/</c>) now; null: nobody.</summary>
     public string? Leader(string prefix) => Find(PathOf(prefix, DcsKeys.Leader))?.Value;
@@ -170,11 +176,13 @@ internal sealed class SimEtcd
     }
 
     /// <summary>To the caller. That a stream has broken is not always heard: it stays half open then.</summary>
-    internal void Tell(SimMember member, SimCall call, GrpcStatus status, IMessage? answer) => Wire.Send(
-        member.Host,
-        call.Caller.Host,
-        () => call.Caller.Deliver(() => call.Arrive(0, status, answer)),
-        () => !call.IsOver && !call.Caller.IsDead && (call is not SimStream || _chance.Happens(0.5)));
+    internal void Tell(SimMember member, SimCall call, GrpcStatus status, IMessage? answer) =>
+        Wire.Send(
+            member.Host,
+            call.Caller.Host,
+            () => call.Caller.Deliver(() => call.Arrive(0, status, answer)),
+            () => !call.IsOver && !call.Caller.IsDead && (call is not SimStream || _chance.Happens(0.5))
+        );
 
     /// <summary>What a caller has given up on may be on its way all the same.</summary>
     internal bool IsWorthSending(SimCall call) => !call.Caller.IsDead && (!call.IsOver || _chance.Happens(0.5));
@@ -184,7 +192,14 @@ internal sealed class SimEtcd
         var list = new MemberListResponse();
         foreach (var member in Members)
         {
-            list.Members.Add(new Member { ID = member.Id, Name = member.Name, ClientURLs = { ClientUrl(member.Index).OriginalString } });
+            list.Members.Add(
+                new Member
+                {
+                    ID = member.Id,
+                    Name = member.Name,
+                    ClientURLs = { ClientUrl(member.Index).OriginalString },
+                }
+            );
         }
 
         return list;
@@ -248,15 +263,16 @@ internal sealed class SimEtcd
     }
 
     private void ScheduleTick() => World.Time.After(_chance.Milliseconds(90, 110), () =>
-    {
-        var first = _chance.Below(Members.Count);
-        for (var i = 0; i < Members.Count; i++)
         {
-            Members[(first + i) % Members.Count].Tick();
-        }
+            var first = _chance.Below(Members.Count);
+            for (var i = 0; i < Members.Count; i++)
+            {
+                Members[(first + i) % Members.Count].Tick();
+            }
 
-        ScheduleTick();
-    });
+            ScheduleTick();
+        });
 
-    private static string PathOf(string prefix, string name) => prefix.EndsWith('/') ? prefix + name : $"{prefix}/{name}";
+    private static string PathOf(string prefix, string name) =>
+        prefix.EndsWith('/') ? prefix + name : $"{prefix}/{name}";
 }

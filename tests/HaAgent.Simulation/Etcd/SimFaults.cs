@@ -28,7 +28,8 @@ internal sealed class SimFaults(SimEtcd cluster)
         _awaited.Add(new(host, request, null, breaks ?? _chance.Happens(0.5)));
 
     /// <summary>The next answer to this request for a process of this host leaves so much later.</summary>
-    public void DelayNextAnswer(string host, Type request, TimeSpan by) => _awaited.Add(new(host, request, by, Breaks: false));
+    public void DelayNextAnswer(string host, Type request, TimeSpan by) =>
+        _awaited.Add(new(host, request, by, Breaks: false));
 
     /// <summary>Another member becomes the leader of the log now, if one can.</summary>
     public void ForceElection()
@@ -78,9 +79,12 @@ internal sealed class SimFaults(SimEtcd cluster)
     /// <param name="bump"><c>--bump-revision</c>; 0 for none.</param>
     public void Restore(EtcdSnapshot snapshot, bool keepsClusterId, long bump = 0)
     {
-        cluster.Note(string.Create(
-            CultureInfo.InvariantCulture,
-            $"is restored to revision {snapshot.Revision} + {bump}, same cluster id: {keepsClusterId}"));
+        cluster.Note(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"is restored to revision {snapshot.Revision} + {bump}, same cluster id: {keepsClusterId}"
+            )
+        );
         cluster.NoteRollback(snapshot.Revision);
         cluster.Restore(bump > 0 ? snapshot.Bumped(bump) : snapshot, keepsClusterId);
     }
@@ -96,7 +100,8 @@ internal sealed class SimFaults(SimEtcd cluster)
 
         var transaction = new TxnRequest();
         transaction.Success.Add(
-            cluster.Store.Keys.Select(key => new RequestOp { RequestDeleteRange = new() { Key = key.Key } }));
+            cluster.Store.Keys.Select(key => new RequestOp { RequestDeleteRange = new() { Key = key.Key } })
+        );
         cluster.Note("all keys are deleted");
         cluster.NoteRollback(EtcdSnapshot.Empty.Revision);
         return Operate(new(CommandKind.Transaction, transaction, new(ChangeCause.Rollback, "")));
@@ -113,7 +118,8 @@ internal sealed class SimFaults(SimEtcd cluster)
         Operate(new(CommandKind.Transaction, EtcdTransactions.Set(path, value, lease: 0), Operator));
 
     /// <summary>The lease that a key hangs on ends before its time (etcd-io/etcd#15247).</summary>
-    public bool EarlyRevoke(string path) => cluster.Find(path) is { Lease: not 0 } key
+    public bool EarlyRevoke(string path) =>
+        cluster.Find(path) is { Lease: not 0 } key
         && Operate(new(CommandKind.Revoke, null, new(ChangeCause.EarlyRevoke, ""), key.Lease));
 
     /// <summary>A member loses the others, not its clients: it shows what it has, in its old term, and confirms nothing new.</summary>
@@ -159,19 +165,23 @@ internal sealed class SimFaults(SimEtcd cluster)
 
     private static KeyCause Operator => new(ChangeCause.Operator, "");
 
-    private static bool Changes(IMessage? answer) => answer switch
-    {
-        TxnResponse transaction => EtcdTransactions.TookEffect(transaction),
-        LeaseKeepAliveResponse renewal => renewal.TTL > 0,
-        LeaseGrantResponse => true,
-        _ => false,
-    };
+    private static bool Changes(IMessage? answer) =>
+        answer switch
+        {
+            TxnResponse transaction => EtcdTransactions.TookEffect(transaction),
+            LeaseKeepAliveResponse renewal => renewal.TTL > 0,
+            LeaseGrantResponse => true,
+            _ => false,
+        };
 
     private void Lose(SimMember member, SimCall call, bool applied, bool breaks)
     {
-        cluster.Note(string.Create(
-            CultureInfo.InvariantCulture,
-            $"the reply to {call.Request.GetType().Name} for {call.Caller} is lost, {(applied ? "applied" : "without effect")}"));
+        cluster.Note(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"the reply to {call.Request.GetType().Name} for {call.Caller} is lost, {(applied ? "applied" : "without effect")}"
+            )
+        );
         cluster.World.Count(applied ? "lost reply applied" : "lost reply without effect");
         ReplyLost?.Invoke(new(call.Caller.Host.Name, call.Request.GetType(), applied, breaks));
         if (breaks)
@@ -180,7 +190,8 @@ internal sealed class SimFaults(SimEtcd cluster)
         }
     }
 
-    private bool Operate(SimCommand command) => cluster.RaftLeader is { IsUp: true } leader && leader.Raft.Propose(command);
+    private bool Operate(SimCommand command) =>
+        cluster.RaftLeader is { IsUp: true } leader && leader.Raft.Propose(command);
 
     private void RestartNext(List<SimMember> order, TimeSpan pause)
     {

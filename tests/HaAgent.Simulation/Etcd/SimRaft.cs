@@ -29,7 +29,8 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
 
     /// <summary>Does a majority follow it now, itself included? Then nobody leads in a newer term.</summary>
     public bool IsFollowed =>
-        cluster.Members.Count(member => member == self || (IsLinked(member) && member.Raft.Term <= Term)) >= cluster.Majority;
+        cluster.Members.Count(member => member == self || (IsLinked(member) && member.Raft.Term <= Term))
+        >= cluster.Majority;
 
     /// <summary>Does it lead, or has it heard its leader a moment ago? Then it votes for nobody else.</summary>
     private bool IsLoyal => IsLeader || (Leader is not null && Now - _heardAt < ElectionTimeout);
@@ -92,15 +93,20 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
     }
 
     /// <summary>A leader asks the others whether it still leads, before it says what is current.</summary>
-    public void Confirm(Action<bool> told) => self.Process.After(
-        cluster.Majority == 1 ? TimeSpan.Zero : chance.Milliseconds(0.2, 1.2), () => told(IsLeader && IsFollowed));
+    public void Confirm(Action<bool> told) =>
+        self.Process.After(cluster.Majority == 1 ? TimeSpan.Zero : chance.Milliseconds(0.2, 1.2), () =>
+            told(IsLeader && IsFollowed)
+        );
 
     /// <summary>Wins an election by whoever votes for it now.</summary>
     /// <returns>False when there is no majority for it.</returns>
     public bool TryWin(bool evenIfOthersHearALeader)
     {
-        var voters = cluster.Members.Where(member =>
-            member == self || (IsLinked(member) && (evenIfOthersHearALeader || !member.Raft.IsLoyal))).ToArray();
+        var voters = cluster
+            .Members.Where(member =>
+                member == self || (IsLinked(member) && (evenIfOthersHearALeader || !member.Raft.IsLoyal))
+            )
+            .ToArray();
         if (voters.Length < cluster.Majority)
         {
             return false;

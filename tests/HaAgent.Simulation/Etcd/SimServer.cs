@@ -66,7 +66,10 @@ internal sealed class SimServer
     {
         if (decided > Applied)
         {
-            _self.Process.After(_chance.Happens(0.02) ? _chance.Milliseconds(1, 30) : _chance.Milliseconds(0, 0.5), () => Apply(decided));
+            _self.Process.After(
+                _chance.Happens(0.02) ? _chance.Milliseconds(1, 30) : _chance.Milliseconds(0, 0.5),
+                () => Apply(decided)
+            );
         }
     }
 
@@ -127,13 +130,14 @@ internal sealed class SimServer
 
     public void Restore(long revision) => (Revision, Applied) = (revision, 0);
 
-    public ResponseHeader Header(long revision) => new()
-    {
-        ClusterId = _cluster.ClusterId,
-        MemberId = _self.Id,
-        RaftTerm = _self.Raft.Term,
-        Revision = revision,
-    };
+    public ResponseHeader Header(long revision) =>
+        new()
+        {
+            ClusterId = _cluster.ClusterId,
+            MemberId = _self.Id,
+            RaftTerm = _self.Raft.Term,
+            Revision = revision,
+        };
 
     public void Answer(SimCall call, GrpcStatus status, IMessage? answer, ResponseHeader header)
     {
@@ -222,17 +226,21 @@ internal sealed class SimServer
         if (_self.Raft.Leader is { } leader)
         {
             _cluster.SendToPeer(_self, leader, () => leader.Raft.Confirm(stillLeads =>
-            {
-                if (stillLeads)
                 {
-                    var (answer, revision, applied) = (_cluster.Store.Range(range), leader.Server.Revision, leader.Server.Applied);
-                    _cluster.SendToPeer(leader, _self, () =>
+                    if (stillLeads)
                     {
-                        Apply(applied);
-                        Answer(call, GrpcStatus.Ok, answer, Header(revision));
-                    });
-                }
-            }));
+                        var (answer, revision, applied) = (
+                            _cluster.Store.Range(range),
+                            leader.Server.Revision,
+                            leader.Server.Applied
+                        );
+                        _cluster.SendToPeer(leader, _self, () =>
+                        {
+                            Apply(applied);
+                            Answer(call, GrpcStatus.Ok, answer, Header(revision));
+                        });
+                    }
+                }));
         }
 
         _self.Process.After(AskAgainAfter, () => Read(call, range));

@@ -100,11 +100,17 @@ internal sealed class SimState
     private void Raise(KeyChange change)
     {
         var (before, after) = (change.Before, change.After);
-        if (change.Path.EndsWith("/leader", StringComparison.Ordinal) && (Named(before) != Named(after) || before?.Lease != after?.Lease))
+        if (
+            change.Path.EndsWith("/leader", StringComparison.Ordinal)
+            && (Named(before) != Named(after) || before?.Lease != after?.Lease)
+        )
         {
-            _cluster.Note(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{change.Path}: {Named(before)} -> {Named(after)} by {change.Cause}, lease {after?.Lease ?? 0:x}"));
+            _cluster.Note(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{change.Path}: {Named(before)} -> {Named(after)} by {change.Cause}, lease {after?.Lease ?? 0:x}"
+                )
+            );
         }
 
         KeyChanged?.Invoke(change);

@@ -36,7 +36,8 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
 
     private SimResult Done(IMessage? answer) => new(GrpcStatus.Ok, answer, store.Revision);
 
-    private SimResult Refused(StatusCode code, string message) => new(new(code, message, GrpcOrigin.Server), null, store.Revision);
+    private SimResult Refused(StatusCode code, string message) =>
+        new(new(code, message, GrpcOrigin.Server), null, store.Revision);
 
     private SimResult LeaseNotFound() => Refused(StatusCode.NotFound, "etcdserver: requested lease not found");
 
@@ -103,7 +104,9 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
             CompareTarget.Mod => (key?.ModRevision ?? 0) == compare.ModRevision,
             CompareTarget.Value => key is not null && key.Value == compare.Value,
             CompareTarget.Lease => (key?.Lease ?? 0) == compare.Lease,
-            _ => throw new NotSupportedException(string.Create(CultureInfo.InvariantCulture, $"compare {compare.Target}")),
+            _ => throw new NotSupportedException(
+                string.Create(CultureInfo.InvariantCulture, $"compare {compare.Target}")
+            ),
         };
     }
 
@@ -122,6 +125,8 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
         }
     }
 
-    private static bool HasPut(TxnRequest transaction) => transaction.Success.Concat(transaction.Failure).Any(
-        request => request.RequestPut is not null || (request.RequestTxn is { } nested && HasPut(nested)));
+    private static bool HasPut(TxnRequest transaction) =>
+        transaction
+            .Success.Concat(transaction.Failure)
+            .Any(request => request.RequestPut is not null || (request.RequestTxn is { } nested && HasPut(nested)));
 }

@@ -57,12 +57,14 @@ internal sealed class SimStore(Action<KeyChange> changed)
 
     public void Compact() => CompactedAt = Revision;
 
-    public EtcdSnapshot Snapshot() => new(
-        Revision,
-        CompactedAt,
-        [.. Keys],
-        [.. _history],
-        Leases.ToImmutableDictionary(lease => lease.Key, lease => lease.Value.Ttl));
+    public EtcdSnapshot Snapshot() =>
+        new(
+            Revision,
+            CompactedAt,
+            [.. Keys],
+            [.. _history],
+            Leases.ToImmutableDictionary(lease => lease.Key, lease => lease.Value.Ttl)
+        );
 
     /// <summary>Fills a new store, without reporting any change.</summary>
     public void Load(EtcdSnapshot snapshot)

@@ -7,7 +7,8 @@ namespace HaAgent.Simulation.Etcd;
 
 /// <summary>A stream of messages, at its caller's end: they come out in the order in which they were sent.</summary>
 internal sealed class SimStream(SimChannel channel, SimProcess caller, WatchRequest request, string? token)
-    : SimCall(caller, request, token), IWatchStream
+    : SimCall(caller, request, token),
+        IWatchStream
 {
     private readonly TaskCompletionSource<GrpcReply<IWatchStream>> _opening = new();
     private readonly Queue<WatchResponse> _inbox = new();
@@ -21,8 +22,7 @@ internal sealed class SimStream(SimChannel channel, SimProcess caller, WatchRequ
     public Task<GrpcReply<IWatchStream>> Begin(TimeSpan timeout, CancellationToken stop)
     {
         _deadline = SimDeadline.Start(Caller, timeout, End);
-        _stopping = stop.UnsafeRegister(
-            static (stream, token) => ((SimStream)stream!).StopOpening(token), this);
+        _stopping = stop.UnsafeRegister(static (stream, token) => ((SimStream)stream!).StopOpening(token), this);
         return _opening.Task;
     }
 
@@ -71,7 +71,9 @@ internal sealed class SimStream(SimChannel channel, SimProcess caller, WatchRequ
         var reading = new TaskCompletionSource<GrpcReply<WatchResponse>>();
         _reading = reading;
         using var stopping = stop.UnsafeRegister(
-            (_, token) => Caller.After(TimeSpan.Zero, () => reading.TrySetCanceled(token)), null);
+            (_, token) => Caller.After(TimeSpan.Zero, () => reading.TrySetCanceled(token)),
+            null
+        );
         return await reading.Task;
     }
 
@@ -95,10 +97,10 @@ internal sealed class SimStream(SimChannel channel, SimProcess caller, WatchRequ
     }
 
     private void StopOpening(CancellationToken stop) => Caller.After(TimeSpan.Zero, () =>
-    {
-        _opening.TrySetCanceled(stop);
-        End(GrpcStatus.Broken("the connection was closed"));
-    });
+        {
+            _opening.TrySetCanceled(stop);
+            End(GrpcStatus.Broken("the connection was closed"));
+        });
 
     private void HandOut()
     {

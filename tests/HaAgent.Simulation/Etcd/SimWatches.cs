@@ -20,12 +20,15 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         {
             cluster.World.Count("etcd watch compacted");
             _watches.Remove(watch);
-            Send(watch, new WatchResponse
-            {
-                Header = self.Server.Header(self.Server.Revision),
-                Canceled = true,
-                CompactRevision = cluster.Store.CompactedAt,
-            });
+            Send(
+                watch,
+                new WatchResponse
+                {
+                    Header = self.Server.Header(self.Server.Revision),
+                    Canceled = true,
+                    CompactRevision = cluster.Store.CompactedAt,
+                }
+            );
             return;
         }
 
@@ -33,14 +36,18 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
     }
 
     /// <summary>As etcd answers one who may not watch.</summary>
-    public void Refuse(SimStream stream) => Send(new(stream, new()), new WatchResponse
-    {
-        Header = self.Server.Header(self.Server.Revision),
-        WatchId = -1,
-        Created = true,
-        Canceled = true,
-        CancelReason = "etcdserver: permission denied",
-    });
+    public void Refuse(SimStream stream) =>
+        Send(
+            new(stream, new()),
+            new WatchResponse
+            {
+                Header = self.Server.Header(self.Server.Revision),
+                WatchId = -1,
+                Created = true,
+                Canceled = true,
+                CancelReason = "etcdserver: permission denied",
+            }
+        );
 
     /// <summary>Sends what the state has now.</summary>
     public void Deliver()
@@ -104,9 +111,14 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         }
     }
 
-    private static Event EventOf(KeyChange change) => change.After is { } after
-        ? new() { Type = Event.Types.EventType.Put, Kv = after }
-        : new() { Type = Event.Types.EventType.Delete, Kv = new() { Key = change.Before!.Key, ModRevision = change.Revision } };
+    private static Event EventOf(KeyChange change) =>
+        change.After is { } after
+            ? new() { Type = Event.Types.EventType.Put, Kv = after }
+            : new()
+            {
+                Type = Event.Types.EventType.Delete,
+                Kv = new() { Key = change.Before!.Key, ModRevision = change.Revision },
+            };
 
     private void Send(Watch watch, WatchResponse response)
     {
@@ -115,7 +127,8 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
             self.Host,
             stream.Caller.Host,
             () => stream.Caller.Deliver(() => stream.Arrive(sequence, GrpcStatus.Ok, response)),
-            () => !stream.IsOver && !BreaksAfter(++sends, watch));
+            () => !stream.IsOver && !BreaksAfter(++sends, watch)
+        );
     }
 
     /// <summary>What cannot be sent for long breaks the connection in some cases; in others it goes on when it can.</summary>
@@ -151,6 +164,7 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         public bool IsBroken { get; set; }
 
         /// <summary>It may begin at a revision that is still to come: the store was wiped, and counts anew.</summary>
-        public bool Wants(KeyChange change) => change.Revision >= create.StartRevision && SimStore.IsWithin(change.Path, _from, _end);
+        public bool Wants(KeyChange change) =>
+            change.Revision >= create.StartRevision && SimStore.IsWithin(change.Path, _from, _end);
     }
 }

@@ -64,7 +64,11 @@ internal static class EtcdFaults
         s.Matters("etcd member frozen");
 
         // Back while a request that it got meanwhile is still waited for, or not.
-        return new($"{member}", s.Chance.Happens(0.5) ? s.Chance.Seconds(1.5, 6) : s.Chance.Seconds(0.5, 30), process.Thaw);
+        return new(
+            $"{member}",
+            s.Chance.Happens(0.5) ? s.Chance.Seconds(1.5, 6) : s.Chance.Seconds(0.5, 30),
+            process.Thaw
+        );
     }
 
     /// <summary>
@@ -153,7 +157,9 @@ internal static class EtcdFaults
         var member = s.Chance.Below(s.Etcd.Members.Count);
         s.Etcd.Faults.MakeStale(member);
         s.Matters("etcd member stale");
-        return new($"{s.Etcd.Members[member]}", s.Chance.Seconds(2, 30), () => s.Etcd.Faults.MakeStale(member, isStale: false));
+        return new($"{s.Etcd.Members[member]}", s.Chance.Seconds(2, 30), () =>
+            s.Etcd.Faults.MakeStale(member, isStale: false)
+        );
     }
 
     private static FaultInAction Wipe(FaultScene s)
@@ -179,7 +185,13 @@ internal static class EtcdFaults
     private static FaultInAction LoseReply(FaultScene s)
     {
         var node = s.SomeNode();
-        var request = s.Chance.OneOf([typeof(TxnRequest), typeof(TxnRequest), typeof(LeaseKeepAliveRequest), typeof(LeaseGrantRequest), typeof(RangeRequest)]);
+        var request = s.Chance.OneOf([
+            typeof(TxnRequest),
+            typeof(TxnRequest),
+            typeof(LeaseKeepAliveRequest),
+            typeof(LeaseGrantRequest),
+            typeof(RangeRequest),
+        ]);
         s.Etcd.Faults.LoseNextReply(node.Name, request);
         return new($"{node}, {request.Name}", TimeSpan.Zero);
     }
@@ -187,7 +199,12 @@ internal static class EtcdFaults
     private static FaultInAction DelayAnswer(FaultScene s)
     {
         var node = s.SomeNode();
-        var request = s.Chance.OneOf([typeof(LeaseKeepAliveRequest), typeof(LeaseKeepAliveRequest), typeof(TxnRequest), typeof(RangeRequest)]);
+        var request = s.Chance.OneOf([
+            typeof(LeaseKeepAliveRequest),
+            typeof(LeaseKeepAliveRequest),
+            typeof(TxnRequest),
+            typeof(RangeRequest),
+        ]);
         var by = s.Chance.Seconds(0.2, s.Cluster.Plan.RetryTimeout * 2);
         s.Etcd.Faults.DelayNextAnswer(node.Name, request, by);
         s.Matters("answer late");

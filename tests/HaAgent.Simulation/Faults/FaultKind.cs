@@ -18,7 +18,12 @@ internal sealed record FaultKind(string Name, int Weight, Func<FaultScene, Fault
 }
 
 /// <summary>What a fault may do, and with what luck.</summary>
-internal sealed class FaultScene(SimCluster cluster, Chance chance, Checkers.Exceptions exceptions, Action<string> mattered)
+internal sealed class FaultScene(
+    SimCluster cluster,
+    Chance chance,
+    Checkers.Exceptions exceptions,
+    Action<string> mattered
+)
 {
     public SimCluster Cluster { get; } = cluster;
     public Chance Chance { get; } = chance;
@@ -45,9 +50,10 @@ internal sealed class FaultScene(SimCluster cluster, Chance chance, Checkers.Exc
     }
 
     /// <summary>Long enough for a lease to run out, three times of four.</summary>
-    public TimeSpan BeyondLease() => Chance.Happens(0.75)
-        ? Chance.Seconds(Cluster.Plan.Ttl, Cluster.Plan.Ttl + 15)
-        : Chance.Seconds(0.5, Cluster.Plan.Ttl);
+    public TimeSpan BeyondLease() =>
+        Chance.Happens(0.75)
+            ? Chance.Seconds(Cluster.Plan.Ttl, Cluster.Plan.Ttl + 15)
+            : Chance.Seconds(0.5, Cluster.Plan.Ttl);
 
     public bool IsLeader(SimNode node) => Cluster.Leader == node.Name;
 }

@@ -8,7 +8,13 @@ namespace HaAgent.Simulation.Faults;
 internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> Faults)
 {
     private static readonly ImmutableArray<FaultKind> Ordinary =
-        [.. ProcessFaults.All, .. NetworkFaults.All, .. ServerFaults.All, .. EtcdFaults.All, .. OperatorFaults.All];
+    [
+        .. ProcessFaults.All,
+        .. NetworkFaults.All,
+        .. ServerFaults.All,
+        .. EtcdFaults.All,
+        .. OperatorFaults.All,
+    ];
 
     public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All];
 
@@ -59,8 +65,13 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         return new([.. faults.OrderBy(fault => fault.At)]);
     }
 
-    public override string ToString() => string.Join(
-        "; ", Faults.Select(fault => string.Create(CultureInfo.InvariantCulture, $"{fault.At.TotalSeconds:0.0} s {fault.Kind.Name}")));
+    public override string ToString() =>
+        string.Join(
+            "; ",
+            Faults.Select(fault =>
+                string.Create(CultureInfo.InvariantCulture, $"{fault.At.TotalSeconds:0.0} s {fault.Kind.Name}")
+            )
+        );
 
     private static FaultKind Draw(ImmutableArray<FaultKind> kinds, Chance chance)
     {

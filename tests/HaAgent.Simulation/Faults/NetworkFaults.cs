@@ -40,7 +40,12 @@ internal static class NetworkFaults
 
         var after = s.Chance.Milliseconds(0, 60);
         s.Cluster.Happened += Strike;
-        return Apply(s, $"{leader} is cut from etcd, {member} is killed", LinksToEtcd(s, leader, to: true, from: true), s.BeyondLease());
+        return Apply(
+            s,
+            $"{leader} is cut from etcd, {member} is killed",
+            LinksToEtcd(s, leader, to: true, from: true),
+            s.BeyondLease()
+        );
 
         void Strike(SimAgent agent, NodeEvent happened, NodeState known)
         {
@@ -97,9 +102,17 @@ internal static class NetworkFaults
     private static FaultInAction Isolate(FaultScene s)
     {
         var node = s.SomeNode();
-        var others = s.Cluster.Nodes.Select(other => other.Name).Concat(s.Cluster.EtcdHosts.Select(host => host.Name))
-            .Where(name => name != node.Name).Distinct();
-        return Cut(s, node, "server isolated", [.. others.SelectMany(other => new[] { (node.Name, other), (other, node.Name) })]);
+        var others = s
+            .Cluster.Nodes.Select(other => other.Name)
+            .Concat(s.Cluster.EtcdHosts.Select(host => host.Name))
+            .Where(name => name != node.Name)
+            .Distinct();
+        return Cut(
+            s,
+            node,
+            "server isolated",
+            [.. others.SelectMany(other => new[] { (node.Name, other), (other, node.Name) })]
+        );
     }
 
     private static FaultInAction CutClients(FaultScene s)
@@ -115,18 +128,25 @@ internal static class NetworkFaults
             return null;
         }
 
-        var target = s.Etcd.RaftLeader is { } leader && s.Chance.Happens(0.6)
-            ? leader.Host
-            : s.Chance.OneOf(s.Cluster.EtcdHosts);
-        var pairs = s.Cluster.EtcdHosts.Where(host => host != target)
-            .SelectMany(host => new[] { (host.Name, target.Name), (target.Name, host.Name) }).ToList();
+        var target =
+            s.Etcd.RaftLeader is { } leader && s.Chance.Happens(0.6)
+                ? leader.Host
+                : s.Chance.OneOf(s.Cluster.EtcdHosts);
+        var pairs = s
+            .Cluster.EtcdHosts.Where(host => host != target)
+            .SelectMany(host => new[] { (host.Name, target.Name), (target.Name, host.Name) })
+            .ToList();
         s.Matters("etcd member cut off");
         return Apply(s, $"{target}", pairs, s.Chance.Seconds(1, 30));
     }
 
     private static FaultInAction Trouble(FaultScene s)
     {
-        var names = s.Cluster.Nodes.Select(node => node.Name).Concat(s.Cluster.EtcdHosts.Select(host => host.Name)).Distinct().ToArray();
+        var names = s
+            .Cluster.Nodes.Select(node => node.Name)
+            .Concat(s.Cluster.EtcdHosts.Select(host => host.Name))
+            .Distinct()
+            .ToArray();
         var node = s.SomeNode();
         var trouble = new LinkTrouble(s.Chance.Milliseconds(1, 1500), s.Chance.Fraction() * 0.3);
         foreach (var other in names.Where(name => name != node.Name))
@@ -141,7 +161,8 @@ internal static class NetworkFaults
         }
 
         return new(
-            $"{node}: up to {trouble.Delay.TotalMilliseconds:0} ms, {trouble.Loss:0.00} lost", s.Chance.Seconds(5, 40),
+            $"{node}: up to {trouble.Delay.TotalMilliseconds:0} ms, {trouble.Loss:0.00} lost",
+            s.Chance.Seconds(5, 40),
             () =>
             {
                 foreach (var other in names)
@@ -149,7 +170,8 @@ internal static class NetworkFaults
                     s.Network.Calm(node.Name, other);
                     s.Network.Calm(other, node.Name);
                 }
-            });
+            }
+        );
     }
 
     private static FaultInAction Cut(FaultScene s, SimNode node, string kind, List<(string From, string To)> pairs)

@@ -77,7 +77,11 @@ internal static class OperatorFaults
         }
 
         var (candidate, after) = (s.Chance.Happens(0.7) ? s.OtherThan(leader) : null, s.Chance.Seconds(0, 20));
-        s.Cluster.Ask(leader, new OperatorRequest.Switchover(new(leader.Name), new(candidate?.Name ?? ""), agent.UtcNow + after), after);
+        s.Cluster.Ask(
+            leader,
+            new OperatorRequest.Switchover(new(leader.Name), new(candidate?.Name ?? ""), agent.UtcNow + after),
+            after
+        );
         s.Matters("switchover scheduled");
         return new($"{leader} to {candidate?.Name ?? "anybody"} in {after.TotalSeconds:0.0} s", after);
     }
@@ -116,7 +120,10 @@ internal static class OperatorFaults
             return null;
         }
 
-        s.Cluster.Ask(node, new OperatorRequest.Restart(Filter(s), s.Chance.Happens(0.3) ? s.Chance.Seconds(1, 30) : null));
+        s.Cluster.Ask(
+            node,
+            new OperatorRequest.Restart(Filter(s), s.Chance.Happens(0.3) ? s.Chance.Seconds(1, 30) : null)
+        );
         s.Matters("restart asked for");
         return new($"{node}", TimeSpan.Zero);
     }
@@ -130,7 +137,11 @@ internal static class OperatorFaults
         }
 
         var after = s.Chance.Seconds(0, 20);
-        s.Cluster.Ask(node, new OperatorRequest.ScheduleRestart(new(agent.UtcNow + after, Filter(s), null, "{}")), after);
+        s.Cluster.Ask(
+            node,
+            new OperatorRequest.ScheduleRestart(new(agent.UtcNow + after, Filter(s), null, "{}")),
+            after
+        );
         s.Matters("restart scheduled");
         return s.Chance.Happens(0.2)
             ? new($"{node}, withdrawn", after / 2, () => s.Cluster.Ask(node, new OperatorRequest.CancelRestart()))
@@ -139,17 +150,25 @@ internal static class OperatorFaults
 
     /// <summary>One of four is for one role alone, which may have changed until it is due.</summary>
     private static RestartFilter Filter(FaultScene s) =>
-        s.Chance.Happens(0.25) ? new(s.Chance.OneOf<PostgresRole?>([PostgresRole.Primary, PostgresRole.Replica]), 0, false) : default;
+        s.Chance.Happens(0.25)
+            ? new(s.Chance.OneOf<PostgresRole?>([PostgresRole.Primary, PostgresRole.Replica]), 0, false)
+            : default;
 
     private static FaultInAction? Reinitialize(FaultScene s)
     {
-        var node = s.Cluster.LeaderNode is { } leader && s.Chance.Happens(0.9) ? s.OtherThan(leader) : s.Chance.OneOf(s.Cluster.Nodes);
+        var node =
+            s.Cluster.LeaderNode is { } leader && s.Chance.Happens(0.9)
+                ? s.OtherThan(leader)
+                : s.Chance.OneOf(s.Cluster.Nodes);
         if (node?.Agent is null)
         {
             return null;
         }
 
-        s.Cluster.Ask(node, new OperatorRequest.Reinitialize(Force: s.Chance.Happens(0.3), FromLeader: s.Chance.Happens(0.3)));
+        s.Cluster.Ask(
+            node,
+            new OperatorRequest.Reinitialize(Force: s.Chance.Happens(0.3), FromLeader: s.Chance.Happens(0.3))
+        );
         s.Matters("reinitialize asked for");
         return new($"{node}", TimeSpan.Zero);
     }
@@ -199,7 +218,9 @@ internal static class OperatorFaults
 
     private static FaultInAction ChangeSynchronous(FaultScene s)
     {
-        s.Cluster.ChangeSynchronous((s.Chance.OneOf(["on", "quorum", "quorum", "on", "off"]), s.Chance.Happens(0.3), s.Chance.OneOf([1, 2])));
+        s.Cluster.ChangeSynchronous(
+            (s.Chance.OneOf(["on", "quorum", "quorum", "on", "off"]), s.Chance.Happens(0.3), s.Chance.OneOf([1, 2]))
+        );
         s.Matters("synchronous mode changed");
         return new($"{s.Cluster.Synchronous}", TimeSpan.Zero);
     }

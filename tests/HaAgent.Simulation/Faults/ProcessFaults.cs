@@ -38,7 +38,11 @@ internal static class ProcessFaults
             s.Matters("agent killed");
         }
 
-        return new($"{node}{(stays ? ", not restarted" : "")}", stays ? s.BeyondLease() : TimeSpan.Zero, node.StartAgent);
+        return new(
+            $"{node}{(stays ? ", not restarted" : "")}",
+            stays ? s.BeyondLease() : TimeSpan.Zero,
+            node.StartAgent
+        );
     }
 
     private static FaultInAction? FreezeAgent(FaultScene s)
@@ -63,13 +67,22 @@ internal static class ProcessFaults
     /// <summary>The next that is about to promote, or to start as primary: until its right to do so is over, and a little longer.</summary>
     private static FaultInAction FreezeOnTheWay(FaultScene s)
     {
-        var (delay, lasts) = (s.Chance.Milliseconds(0, 5), TimeSpan.FromSeconds(s.Cluster.Plan.Ttl) + s.Chance.Seconds(0, 10));
+        var (delay, lasts) = (
+            s.Chance.Milliseconds(0, 5),
+            TimeSpan.FromSeconds(s.Cluster.Plan.Ttl) + s.Chance.Seconds(0, 10)
+        );
         s.Cluster.Turned += OnTurned;
-        return new($"within {delay.TotalMilliseconds:0.0} ms of its decision", s.Chance.Seconds(30, 80), () => s.Cluster.Turned -= OnTurned);
+        return new($"within {delay.TotalMilliseconds:0.0} ms of its decision", s.Chance.Seconds(30, 80), () =>
+            s.Cluster.Turned -= OnTurned
+        );
 
         void OnTurned(SimNode node, NodeStatus status)
         {
-            if (status.Decision.Reason.Id is not (ReasonId.PromoteWonTheLease or ReasonId.CrashRestart or ReasonId.HandOverNobody) || node.Agent is not { } agent)
+            if (
+                status.Decision.Reason.Id
+                    is not (ReasonId.PromoteWonTheLease or ReasonId.CrashRestart or ReasonId.HandOverNobody)
+                || node.Agent is not { } agent
+            )
             {
                 return;
             }
@@ -96,8 +109,7 @@ internal static class ProcessFaults
     }
 
     /// <summary>At the n-th step after now: between any decision and its effect, sooner or later.</summary>
-    private static FaultInAction? FreezeAtAwait(FaultScene s) =>
-        AtAwait(s, node =>
+    private static FaultInAction? FreezeAtAwait(FaultScene s) => AtAwait(s, node =>
         {
             if (node.Agent is not { } agent)
             {
@@ -113,8 +125,7 @@ internal static class ProcessFaults
             }
         });
 
-    private static FaultInAction? KillAtAwait(FaultScene s) =>
-        AtAwait(s, node =>
+    private static FaultInAction? KillAtAwait(FaultScene s) => AtAwait(s, node =>
         {
             if (s.IsLeader(node))
             {
@@ -143,7 +154,9 @@ internal static class ProcessFaults
         }
 
         s.Cluster.Stepped += OnStep;
-        return new($"{target}, after {steps} steps", TimeSpan.FromSeconds(s.Cluster.Plan.Ttl + 10), () => s.Cluster.Stepped -= OnStep);
+        return new($"{target}, after {steps} steps", TimeSpan.FromSeconds(s.Cluster.Plan.Ttl + 10), () =>
+            s.Cluster.Stepped -= OnStep
+        );
     }
 
     private static FaultInAction? KillGuard(FaultScene s)
@@ -232,7 +245,9 @@ internal static class ProcessFaults
         // A second fault before the first is repaired: the new agent comes within what is left of the lease.
         var leads = s.IsLeader(node);
         agent.Process.Freeze();
-        var left = node.Guard.Deadline is { } deadline ? TimeSpan.FromTicks(deadline - node.Host.Boottime) : TimeSpan.FromSeconds(1);
+        var left = node.Guard.Deadline is { } deadline
+            ? TimeSpan.FromTicks(deadline - node.Host.Boottime)
+            : TimeSpan.FromSeconds(1);
         var span = left > TimeSpan.FromSeconds(3) ? left - TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(100);
         s.World.Time.After(s.Chance.Between(TimeSpan.Zero, span / 2), guard.Kill);
         if (leads)

@@ -34,8 +34,8 @@ internal static class RollbackFaults
         // The checkers go by the operator's last settings, and only a running primary can write those back.
         var config = s.Etcd.Find(SimCluster.Prefix + "config")?.Value;
         var isHealthy = s.Cluster.IsHealthy;
-        var snapshots = s.Backups.OfEtcd
-            .Where(taken => isHealthy || taken.Snapshot.ValueOf(SimCluster.Prefix + "config") == config)
+        var snapshots = s
+            .Backups.OfEtcd.Where(taken => isHealthy || taken.Snapshot.ValueOf(SimCluster.Prefix + "config") == config)
             .ToArray();
         if (snapshots.Length == 0)
         {
@@ -52,8 +52,11 @@ internal static class RollbackFaults
     /// <summary>The old leader finds its own name in the leader key, and has seen nothing of its successor.</summary>
     private static FaultInAction? RestoreWhileLeaderIsDown(FaultScene s)
     {
-        if (s.Cluster.LeaderNode is not { IsDown: false } leader || s.Cluster.ShowsPause
-            || s.Etcd.LeaderLease(SimCluster.Prefix) == 0)
+        if (
+            s.Cluster.LeaderNode is not { IsDown: false } leader
+            || s.Cluster.ShowsPause
+            || s.Etcd.LeaderLease(SimCluster.Prefix) == 0
+        )
         {
             return null;
         }
@@ -145,8 +148,10 @@ internal static class RollbackFaults
 
     private static FaultInAction? RebuildByHand(FaultScene s)
     {
-        if (SomeStandby(s) is not { IsDown: false, Server: { IsUnmounted: false, Faults.DiskHangs: false } } standby
-            || SomeBackup(s, standby) is not { } backup)
+        if (
+            SomeStandby(s) is not { IsDown: false, Server: { IsUnmounted: false, Faults.DiskHangs: false } } standby
+            || SomeBackup(s, standby) is not { } backup
+        )
         {
             return null;
         }

@@ -10,7 +10,9 @@ internal static class ServerFaults
     [
         new("postgres killed", 6, Kill),
         new("postgres hangs", 5, s => Hang(s, "postgres hangs", HangKind.Everything)),
-        new("postmaster hangs, old backends live", 7, s => Hang(s, "postmaster hangs, old backends live", HangKind.PostmasterOnly)),
+        new("postmaster hangs, old backends live", 7, s =>
+            Hang(s, "postmaster hangs, old backends live", HangKind.PostmasterOnly)
+        ),
         new("disk hangs", 6, s => Hang(s, "disk hangs", HangKind.Disk)),
         new("disk full", 5, FillDisk),
         new("slow stop", 4, SlowStop),

@@ -161,7 +161,12 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     /// <summary>The agent is about to write, and may have decided so before the guard, whose time has come, runs.</summary>
     private void Interrupt()
     {
-        if (Deadline is { } deadline && deadline <= host.Boottime && Process is { IsFrozen: false } && _chance.Happens(0.5))
+        if (
+            Deadline is { } deadline
+            && deadline <= host.Boottime
+            && Process is { IsFrozen: false }
+            && _chance.Happens(0.5)
+        )
         {
             Look();
         }

@@ -48,7 +48,10 @@ internal sealed class Journal(SimWorld world)
             return;
         }
 
-        var line = string.Create(CultureInfo.InvariantCulture, $"{world.Time.Now.TotalSeconds,10:0.000000} {who,-10} {what}");
+        var line = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{world.Time.Now.TotalSeconds, 10:0.000000} {who, -10} {what}"
+        );
         Listener?.Invoke(line);
         if (Keeps)
         {

@@ -64,7 +64,9 @@ internal sealed class SimContext(SimProcess process) : LoopContext
 
                 if (ForeignPost is { } stack)
                 {
-                    throw new InvalidOperationException($"something was posted to the pump of {process} from a foreign thread: {stack}");
+                    throw new InvalidOperationException(
+                        $"something was posted to the pump of {process} from a foreign thread: {stack}"
+                    );
                 }
 
                 if (!RunOne())
@@ -75,7 +77,9 @@ internal sealed class SimContext(SimProcess process) : LoopContext
                 Steps++;
                 if (++steps > Circle)
                 {
-                    throw new InvalidOperationException($"{process} made {Circle} steps at one instant: it goes round in a circle");
+                    throw new InvalidOperationException(
+                        $"{process} made {Circle} steps at one instant: it goes round in a circle"
+                    );
                 }
 
                 BetweenSteps?.Invoke();

@@ -65,7 +65,7 @@ internal sealed class Commits(ServerRun run)
     /// <summary>A standby has flushed more, or is gone, or the rule has changed.</summary>
     public void CheckWaiting()
     {
-        for (var i = 0; i < _waiting.Count;)
+        for (var i = 0; i < _waiting.Count; )
         {
             var waiting = _waiting[i];
             if (run.Rule.Confirmed(waiting.Lsn) is { } count)
@@ -144,12 +144,12 @@ internal sealed class SimSession(ServerRun run, string from, int generation)
         }
 
         run.Server.World.Network.Send(from, run.Server.Host.Name, () => run.Backends.Deliver(() =>
-        {
-            if (IsOpen)
             {
-                run.Commits.Write(from, acknowledged);
-            }
-        }));
+                if (IsOpen)
+                {
+                    run.Commits.Write(from, acknowledged);
+                }
+            }));
         return true;
     }
 

@@ -13,31 +13,33 @@ internal static class Creation
     {
         var tool = new SimTool(server, "initdb", ended);
         server.Directory.Content = DirectoryContent.Partial;
-        tool.Process.After(server.Chance.Seconds(0.5, 2), () => server.WhenDiskAnswers(() => tool.Process.Deliver(() =>
-        {
-            if (server.Faults.DiskIsFull)
-            {
-                tool.End("no space left on device");
-                return;
-            }
+        tool.Process.After(server.Chance.Seconds(0.5, 2), () => server.WhenDiskAnswers(() =>
+                tool.Process.Deliver(() =>
+                {
+                    if (server.Faults.DiskIsFull)
+                    {
+                        tool.End("no space left on device");
+                        return;
+                    }
 
-            var directory = server.Directory;
-            var end = new Lsn(FirstCheckpoint.Value + CheckpointRecord.Length);
-            var branch = server.History.NewBranch(new(1), null, Lsn.Unknown, server);
-            branch.Extend(end);
-            branch.Add(new(branch, FirstCheckpoint, FirstCheckpoint, end));
-            directory.Content = DirectoryContent.Initialized;
-            directory.SystemIdentifier = server.History.NewSystemIdentifier();
-            directory.CopyId = server.History.NewCopyId();
-            directory.Branch = branch;
-            directory.HighestKnown = branch.Number;
-            directory.Written = directory.Flushed = end;
-            directory.Checkpoint = branch.LastCheckpoint(end);
-            directory.State = ControlState.ShutDown;
-            server.Write($"initdb made system {directory.SystemIdentifier}");
-            server.World.Count("initdb");
-            tool.End(null);
-        })));
+                    var directory = server.Directory;
+                    var end = new Lsn(FirstCheckpoint.Value + CheckpointRecord.Length);
+                    var branch = server.History.NewBranch(new(1), null, Lsn.Unknown, server);
+                    branch.Extend(end);
+                    branch.Add(new(branch, FirstCheckpoint, FirstCheckpoint, end));
+                    directory.Content = DirectoryContent.Initialized;
+                    directory.SystemIdentifier = server.History.NewSystemIdentifier();
+                    directory.CopyId = server.History.NewCopyId();
+                    directory.Branch = branch;
+                    directory.HighestKnown = branch.Number;
+                    directory.Written = directory.Flushed = end;
+                    directory.Checkpoint = branch.LastCheckpoint(end);
+                    directory.State = ControlState.ShutDown;
+                    server.Write($"initdb made system {directory.SystemIdentifier}");
+                    server.World.Count("initdb");
+                    tool.End(null);
+                })
+            ));
         return tool;
     }
 
@@ -47,9 +49,12 @@ internal static class Creation
         copy.Directory.Content = DirectoryContent.Partial;
         tool.Process.After(copy.Chance.Milliseconds(5, 50), () =>
         {
-            if (copy.History.Find(sourceUrl) is not { Run: { Accepts: true, Backends.IsFrozen: false } run } source
-                || run.Postmaster.IsDead || run.Postmaster.IsFrozen
-                || !copy.World.Network.ReachBoth(copy.Host.Name, source.Host.Name))
+            if (
+                copy.History.Find(sourceUrl) is not { Run: { Accepts: true, Backends.IsFrozen: false } run } source
+                || run.Postmaster.IsDead
+                || run.Postmaster.IsFrozen
+                || !copy.World.Network.ReachBoth(copy.Host.Name, source.Host.Name)
+            )
             {
                 Fail(copy, tool, "could not connect to the source");
                 return;
@@ -65,7 +70,10 @@ internal static class Creation
             copy.Faults.FailNextBackup = false;
             new SourceWatch(copy, source, tool).Work(fails ? takes / 2 : takes, problem =>
             {
-                problem ??= fails ? "could not read a file" : copy.Faults.DiskIsFull ? "no space left on device" : null;
+                problem ??=
+                    fails ? "could not read a file"
+                    : copy.Faults.DiskIsFull ? "no space left on device"
+                    : null;
                 if (problem is not null)
                 {
                     Fail(copy, tool, problem);

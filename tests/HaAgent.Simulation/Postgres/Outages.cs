@@ -102,7 +102,9 @@ internal sealed class Outages(SimServer server)
         Run?.End("lost its data directory");
         server.Tool?.End("input/output error");
         _unmounted = server.Directory;
-        server.Show(new() { Inode = ++_inode, Content = unreadable ? DirectoryContent.Unreadable : DirectoryContent.Empty });
+        server.Show(
+            new() { Inode = ++_inode, Content = unreadable ? DirectoryContent.Unreadable : DirectoryContent.Empty }
+        );
     }
 
     public void Mount()

@@ -47,8 +47,7 @@ internal sealed class Recovery(ServerRun run)
     /// <summary>SIGUSR1 has told the postmaster to look for the file.</summary>
     public void Promote()
     {
-        if (!run.IsInRecovery || _promoting || !Directory.HasPromoteFile || run.Stop.IsAsked
-            || !HasReplayedLocalWal)
+        if (!run.IsInRecovery || _promoting || !Directory.HasPromoteFile || run.Stop.IsAsked || !HasReplayedLocalWal)
         {
             return; // a file that is there when local WAL is replayed is seen then
         }
@@ -82,7 +81,8 @@ internal sealed class Recovery(ServerRun run)
         run.OpenAsStandby();
     }
 
-    private bool IsConsistent => Directory.MinimumRecoveryEnd is not { } minimum
+    private bool IsConsistent =>
+        Directory.MinimumRecoveryEnd is not { } minimum
         || Directory.Branch!.Includes(minimum.Branch, minimum.At, Directory.Written); // a server runs
 
     private void Recover()
@@ -120,7 +120,12 @@ internal sealed class Recovery(ServerRun run)
     /// <summary>A standby takes connections as soon as it is consistent, and tells how far it has replayed: not what it has on its disk.</summary>
     private void AnswerEarly()
     {
-        if (!Directory.HasBackupLabel && Directory.MinimumRecoveryEnd is { } minimum && IsConsistent && minimum.At < Directory.Written)
+        if (
+            !Directory.HasBackupLabel
+            && Directory.MinimumRecoveryEnd is { } minimum
+            && IsConsistent
+            && minimum.At < Directory.Written
+        )
         {
             Server.World.Count("a standby answers while it replays its own WAL");
             run.Receiver.ReplayOwn(minimum.At);
@@ -202,9 +207,10 @@ internal sealed class Recovery(ServerRun run)
         }
 
         var end = Directory.Written;
-        var highest = Server.History.Archive?.Newest is { } archived && archived > Directory.HighestKnown
-            ? archived
-            : Directory.HighestKnown;
+        var highest =
+            Server.History.Archive?.Newest is { } archived && archived > Directory.HighestKnown
+                ? archived
+                : Directory.HighestKnown;
         highest = Directory.PassedOver > highest ? Directory.PassedOver : highest;
         var branch = Server.History.NewBranch(new(highest.Value + 1), Directory.Branch, end, Server);
         var open = new Lsn(end.Value + EndOfRecovery);

@@ -19,11 +19,18 @@ internal static class Rewinding
         server.World.Count("single-user recovery");
         tool.Process.After(server.Faults.CrashRecovery(), () =>
         {
-            if (server.Faults.DiskIsFull || directory.IsBroken
-                || (directory.MinimumRecoveryEnd is { } minimum
-                    && !directory.Branch!.Includes(minimum.Branch, minimum.At, directory.Written))) // only called on a directory
+            if (
+                server.Faults.DiskIsFull
+                || directory.IsBroken
+                || (
+                    directory.MinimumRecoveryEnd is { } minimum
+                    && !directory.Branch!.Includes(minimum.Branch, minimum.At, directory.Written)
+                )
+            ) // only called on a directory
             {
-                tool.End(server.Faults.DiskIsFull ? "no space left on device" : "WAL ends before consistent recovery point");
+                tool.End(
+                    server.Faults.DiskIsFull ? "no space left on device" : "WAL ends before consistent recovery point"
+                );
                 return;
             }
 
@@ -54,9 +61,13 @@ internal static class Rewinding
         var tool = new SimTool(target, "pg_rewind", ended);
         tool.Process.After(target.Chance.Milliseconds(20, 150), () =>
         {
-            if (target.History.Find(sourceUrl) is not { Run: { Accepts: true, IsInRecovery: false, Backends.IsFrozen: false } run } source
-                || run.Postmaster.IsDead || run.Postmaster.IsFrozen
-                || !target.World.Network.ReachBoth(target.Host.Name, source.Host.Name))
+            if (
+                target.History.Find(sourceUrl)
+                    is not { Run: { Accepts: true, IsInRecovery: false, Backends.IsFrozen: false } run } source
+                || run.Postmaster.IsDead
+                || run.Postmaster.IsFrozen
+                || !target.World.Network.ReachBoth(target.Host.Name, source.Host.Name)
+            )
             {
                 Fail(target, tool, "could not connect to the source");
             }
@@ -84,7 +95,9 @@ internal static class Rewinding
     private static Timeline TimelineOf(SimServer server)
     {
         var timeline = server.Directory.Checkpoint!.Branch.Number; // there is a control file
-        return server.History.MajorVersion >= 16 && server.Directory.MinimumRecoveryEnd is { } minimum
+        return
+            server.History.MajorVersion >= 16
+            && server.Directory.MinimumRecoveryEnd is { } minimum
             && minimum.Branch.Number > timeline
             ? minimum.Branch.Number
             : timeline;
@@ -109,7 +122,10 @@ internal static class Rewinding
         }
 
         // Both are initialized.
-        if (directory.Branch!.Fork(directory.Flushed, source.Directory.Branch!, source.Directory.Flushed) is not { } fork)
+        if (
+            directory.Branch!.Fork(directory.Flushed, source.Directory.Branch!, source.Directory.Flushed)
+            is not { } fork
+        )
         {
             return "could not find common ancestor";
         }
@@ -120,8 +136,8 @@ internal static class Rewinding
     }
 
     /// <summary>Of the last checkpoint record or, on a standby, of what it must replay: later WAL it does not look at.</summary>
-    private static Lsn EndOf(SimDirectory directory) => Lsn.Max(
-        directory.Checkpoint!.End, directory.MinimumRecoveryEnd is { } minimum ? minimum.At : Lsn.Unknown); // there is one
+    private static Lsn EndOf(SimDirectory directory) =>
+        Lsn.Max(directory.Checkpoint!.End, directory.MinimumRecoveryEnd is { } minimum ? minimum.At : Lsn.Unknown); // there is one
 
     private static void Copy(SimServer target, SimServer source, SimTool tool)
     {
@@ -136,7 +152,10 @@ internal static class Rewinding
         directory.IsBroken = true;
         new SourceWatch(target, source, tool).Work(target.Chance.Seconds(0.2, 5), problem =>
         {
-            problem ??= fails ? "could not open a WAL file" : target.Faults.DiskIsFull ? "no space left on device" : null;
+            problem ??=
+                fails ? "could not open a WAL file"
+                : target.Faults.DiskIsFull ? "no space left on device"
+                : null;
             if (problem is not null)
             {
                 Fail(target, tool, problem);

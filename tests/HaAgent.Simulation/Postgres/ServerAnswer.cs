@@ -30,9 +30,11 @@ internal static class ServerAnswer
             ReplayedAt = receiver.LastReplayedAt is { } at ? Epoch + at : null,
             ReplayPaused = run.IsInRecovery && receiver.IsPaused,
             ReplaysOwnWal = run.IsInRecovery && !run.Recovery.HasReplayedLocalWal,
-            ReplicationState = !run.IsInRecovery ? null
+            ReplicationState =
+                !run.IsInRecovery ? null
                 : receiver.IsStreaming ? "streaming"
-                : archive ? "in archive recovery" : null,
+                : archive ? "in archive recovery"
+                : null,
             RestoreCommand = archive ? "cp /archive/%f %p" : null,
             PostmasterStartTime = Epoch + run.StartedAt,
             CheckpointOnCurrentTimeline = !run.IsInRecovery && ofControlFile == branch.Number,
@@ -43,7 +45,12 @@ internal static class ServerAnswer
         };
     }
 
-    private static Timeline OfStandby(SimDirectory directory, WalReceiver receiver, Lsn replayed, Timeline ofControlFile)
+    private static Timeline OfStandby(
+        SimDirectory directory,
+        WalReceiver receiver,
+        Lsn replayed,
+        Timeline ofControlFile
+    )
     {
         if (receiver.Timeline is { IsKnown: true } received)
         {
@@ -67,14 +74,23 @@ internal static class ServerAnswer
         var sync = run.Rule.Standbys;
         foreach (var stream in run.Senders.Streams)
         {
-            senders.Add(new(
-                stream.Pid, "replicator", stream.Name, stream.ClientAddress, stream.IsStreaming ? "streaming" : "catchup",
-                sync.State(run.Senders.Streams, stream), stream.Priority, stream.Flushed)
-            {
-                Written = stream.Flushed,
-                Replayed = stream.Replayed,
-                Slot = stream.Slot?.Name,
-            });
+            senders.Add(
+                new(
+                    stream.Pid,
+                    "replicator",
+                    stream.Name,
+                    stream.ClientAddress,
+                    stream.IsStreaming ? "streaming" : "catchup",
+                    sync.State(run.Senders.Streams, stream),
+                    stream.Priority,
+                    stream.Flushed
+                )
+                {
+                    Written = stream.Flushed,
+                    Replayed = stream.Replayed,
+                    Slot = stream.Slot?.Name,
+                }
+            );
         }
 
         return senders.MoveToImmutable();
@@ -90,11 +106,22 @@ internal static class ServerAnswer
         var slots = ImmutableArray.CreateBuilder<SlotReading>(directory.Slots.Count);
         foreach (var slot in directory.Slots.Values)
         {
-            slots.Add(new(
-                slot.Name, slot.IsPhysical, slot.User is not null, slot.Restart, slot.Confirmed, HasXmin: false, slot.Database, slot.Plugin, slot.IsLost)
-            {
-                CatalogXmin = slot.IsPhysical ? null : 1,
-            });
+            slots.Add(
+                new(
+                    slot.Name,
+                    slot.IsPhysical,
+                    slot.User is not null,
+                    slot.Restart,
+                    slot.Confirmed,
+                    HasXmin: false,
+                    slot.Database,
+                    slot.Plugin,
+                    slot.IsLost
+                )
+                {
+                    CatalogXmin = slot.IsPhysical ? null : 1,
+                }
+            );
         }
 
         return slots.MoveToImmutable();

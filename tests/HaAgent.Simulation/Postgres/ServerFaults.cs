@@ -47,7 +47,8 @@ internal sealed class ServerFaults(Chance chance)
         return chance.Milliseconds(20, 500) + Take(ref _slowPromote);
     }
 
-    public TimeSpan Checkpoint() => chance.Milliseconds(5, chance.Happens(0.2) ? 3000 : 200) + Take(ref _slowCheckpoint);
+    public TimeSpan Checkpoint() =>
+        chance.Milliseconds(5, chance.Happens(0.2) ? 3000 : 200) + Take(ref _slowCheckpoint);
 
     public TimeSpan BackendsEnd() => chance.Milliseconds(1, 15) + Take(ref _slowBackends);
 

@@ -112,22 +112,22 @@ internal sealed class ServerRun
 
     /// <summary>A checkpoint on a primary, a restartpoint on a standby.</summary>
     public void Checkpoint(Action? done = null) => Later(Server.Faults.Checkpoint(), () =>
-    {
-        if (Server.Faults.DiskIsFull && !IsInRecovery)
         {
-            Panic("the checkpoint finds the disk full");
-        }
-        else if (IsInRecovery)
-        {
-            Restartpoint();
-            done?.Invoke();
-        }
-        else if (Stop.Mode is null)
-        {
-            WriteCheckpoint();
-            done?.Invoke();
-        }
-    });
+            if (Server.Faults.DiskIsFull && !IsInRecovery)
+            {
+                Panic("the checkpoint finds the disk full");
+            }
+            else if (IsInRecovery)
+            {
+                Restartpoint();
+                done?.Invoke();
+            }
+            else if (Stop.Mode is null)
+            {
+                WriteCheckpoint();
+                done?.Invoke();
+            }
+        });
 
     /// <summary>The record, the control file, and what may be recycled.</summary>
     public void WriteCheckpoint()
@@ -197,13 +197,13 @@ internal sealed class ServerRun
     public void KillBoth() => End("killed");
 
     private void ScheduleCheckpoints() => Later(Server.CheckpointEvery, () =>
-    {
-        if (Stop.Mode is null && !IsInRecovery)
         {
-            Checkpoint();
-            ScheduleCheckpoints();
-        }
-    });
+            if (Stop.Mode is null && !IsInRecovery)
+            {
+                Checkpoint();
+                ScheduleCheckpoints();
+            }
+        });
 
     private void OnPostmasterDied()
     {

@@ -31,12 +31,13 @@ internal sealed class SimBoard
         Post(before with { Sql = sql, ServerVersion = version == 0 ? before.ServerVersion : version });
     }
 
-    private static Instant? Dated(SqlReading sql) => sql switch
-    {
-        SqlReading.Answered answered => answered.AskedAt,
-        SqlReading.Rejecting rejecting => rejecting.AskedAt,
-        _ => null,
-    };
+    private static Instant? Dated(SqlReading sql) =>
+        sql switch
+        {
+            SqlReading.Answered answered => answered.AskedAt,
+            SqlReading.Rejecting rejecting => rejecting.AskedAt,
+            _ => null,
+        };
 
     private static bool Matters(PostgresReading before, PostgresReading after) =>
         !before.Directory.Equals(after.Directory)
@@ -51,10 +52,16 @@ internal sealed class SimBoard
             return before.GetType() != after.GetType();
         }
 
-        return a.InRecovery != b.InRecovery || a.Timeline != b.Timeline || a.ReplayPaused != b.ReplayPaused
-            || a.ReplicationState != b.ReplicationState || a.RestoreCommand != b.RestoreCommand
-            || a.SynchronousStandbyNames != b.SynchronousStandbyNames || a.PostmasterStartTime != b.PostmasterStartTime || a.CheckpointOnCurrentTimeline != b.CheckpointOnCurrentTimeline
-            || SendersDiffer(a, b) || SlotsDiffer(a, b);
+        return a.InRecovery != b.InRecovery
+            || a.Timeline != b.Timeline
+            || a.ReplayPaused != b.ReplayPaused
+            || a.ReplicationState != b.ReplicationState
+            || a.RestoreCommand != b.RestoreCommand
+            || a.SynchronousStandbyNames != b.SynchronousStandbyNames
+            || a.PostmasterStartTime != b.PostmasterStartTime
+            || a.CheckpointOnCurrentTimeline != b.CheckpointOnCurrentTimeline
+            || SendersDiffer(a, b)
+            || SlotsDiffer(a, b);
     }
 
     /// <remarks>Both come in the same order from the same server.</remarks>

@@ -24,12 +24,17 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
 
     public async Task<string?> FinishInitializeAsync(CancellationToken stop)
     {
-        var problem = await sql.LocalAsync(UsersWithin, (run, done) =>
-        {
-            // With synchronous_commit = local: no standby is waited for.
-            run.Commits.Write(Server.Host.Name, _ => { });
-            done();
-        }, stop).ConfigureAwait(false);
+        var problem = await sql.LocalAsync(
+                UsersWithin,
+                (run, done) =>
+                {
+                    // With synchronous_commit = local: no standby is waited for.
+                    run.Commits.Write(Server.Host.Name, _ => { });
+                    done();
+                },
+                stop
+            )
+            .ConfigureAwait(false);
         if (problem is null)
         {
             RemoveMarker();
@@ -95,11 +100,11 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
         var ended = false;
         string? complaint = null;
         var tool = begin(says => side.Agent.After(TimeSpan.FromTicks(2000), () =>
-        {
-            ended = true;
-            complaint = says;
-            side.Wake();
-        }));
+            {
+                ended = true;
+                complaint = says;
+                side.Wake();
+            }));
         try
         {
             await side.UntilAsync(() => ended ? true : null, Instant.Never, stop).ConfigureAwait(false);

@@ -141,21 +141,29 @@ internal sealed class SimDirectory
     }
 
     /// <param name="withWalEnd">No process writes WAL, so its end can be read.</param>
-    public DataDirectory Read(bool withWalEnd = false) => Content switch
-    {
-        _ when IsMovedAway => new DataDirectory.Empty(),
-        DirectoryContent.Unreadable => new DataDirectory.Unreadable("Input/output error"),
-        DirectoryContent.Partial when !IsMarked => new DataDirectory.Foreign("no control file"),
-        DirectoryContent.Initialized when Checkpoint is null => new DataDirectory.Foreign("no checkpoint"),
-        DirectoryContent.Initialized => new DataDirectory.Initialized(
-            SystemIdentifier, _state, Checkpoint.Position, HasStandbySignal, HasBackupLabel, IsMarked, new(1, Inode))
+    public DataDirectory Read(bool withWalEnd = false) =>
+        Content switch
         {
-            Damaged = IsBroken,
-            CopyId = CopyId,
-            WalEnd = withWalEnd ? WalEnd : null,
-        },
-        _ => new DataDirectory.Empty(),
-    };
+            _ when IsMovedAway => new DataDirectory.Empty(),
+            DirectoryContent.Unreadable => new DataDirectory.Unreadable("Input/output error"),
+            DirectoryContent.Partial when !IsMarked => new DataDirectory.Foreign("no control file"),
+            DirectoryContent.Initialized when Checkpoint is null => new DataDirectory.Foreign("no checkpoint"),
+            DirectoryContent.Initialized => new DataDirectory.Initialized(
+                SystemIdentifier,
+                _state,
+                Checkpoint.Position,
+                HasStandbySignal,
+                HasBackupLabel,
+                IsMarked,
+                new(1, Inode)
+            )
+            {
+                Damaged = IsBroken,
+                CopyId = CopyId,
+                WalEnd = withWalEnd ? WalEnd : null,
+            },
+            _ => new DataDirectory.Empty(),
+        };
 }
 
 internal enum DirectoryContent
@@ -191,5 +199,11 @@ internal sealed class SimSlot(string name, string? database = null, string? plug
     /// <summary>The walsender that uses it; null: none.</summary>
     public WalStream? User { get; set; }
 
-    public SimSlot Copy() => new(Name, Database, Plugin) { Restart = Restart, IsLost = IsLost, Confirmed = Confirmed };
+    public SimSlot Copy() =>
+        new(Name, Database, Plugin)
+        {
+            Restart = Restart,
+            IsLost = IsLost,
+            Confirmed = Confirmed,
+        };
 }

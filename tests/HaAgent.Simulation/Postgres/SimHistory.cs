@@ -79,13 +79,22 @@ internal sealed class SimHistory(SimWorld world)
     public int NewPid() => _pids += 1 + _chance.Below(20);
 
     public void RaiseBecameWritable(SimServer server) => BecameWritable?.Invoke(server);
+
     public void RaisePromoteIssued(SimServer server, string by) => PromoteIssued?.Invoke(server, by);
+
     public void RaiseAcked(Ack ack) => Acked?.Invoke(ack);
+
     public void RaiseRewindBegun(SimServer target, SimServer source) => RewindBegun?.Invoke(target, source);
+
     public void RaiseDiscarded(SimServer server, string reason) => Discarded?.Invoke(server, reason);
+
     public void RaiseCloned(SimServer copy, SimServer source) => Cloned?.Invoke(copy, source);
+
     public void RaiseBackupRestored(SimServer server) => BackupRestored?.Invoke(server);
-    public void RaiseStopRequested(SimServer server, StopMode mode, string by) => StopRequested?.Invoke(server, mode, by);
+
+    public void RaiseStopRequested(SimServer server, StopMode mode, string by) =>
+        StopRequested?.Invoke(server, mode, by);
+
     public void RaiseEnded(SimServer server, string how) => Ended?.Invoke(server, how);
 }
 

@@ -37,12 +37,14 @@ internal sealed class SimObserver
         _side.Adopt();
         _pidFile = _side.Held;
         var directory = _side.Server.Faults.DiskHangs ? Unreadable() : ReadDirectory();
-        _board.Post(_board.Latest with
-        {
-            Directory = directory,
-            Process = _side.Process,
-            ServerVersion = ServerAnswer.Version(_side.Server.History),
-        });
+        _board.Post(
+            _board.Latest with
+            {
+                Directory = directory,
+                Process = _side.Process,
+                ServerVersion = ServerAnswer.Version(_side.Server.History),
+            }
+        );
         if (_side.Held is { } run && _heartbeat.AskNow(run) is { } sql)
         {
             _board.PostSql(sql, ServerAnswer.Version(_side.Server.History));
@@ -84,16 +86,22 @@ internal sealed class SimObserver
 
     private void OnProcessChanged()
     {
-        _board.Post(_board.Latest with
-        {
-            Process = _side.Process,
-            Directory = _board.Latest.Directory is DataDirectory.Initialized directory
-                ? directory with { WalEnd = null } // stale once a server has started
-                : _board.Latest.Directory,
-            Sql = _side.Process is ServerProcess.Running
-                ? new SqlReading.Unknown("not asked yet")
-                : new SqlReading.Unknown("PostgreSQL is not running"),
-        });
+        _board.Post(
+            _board.Latest with
+            {
+                Process = _side.Process,
+                Directory = _board.Latest.Directory is DataDirectory.Initialized directory
+                    ? directory with
+                    {
+                        WalEnd = null,
+                    } // stale once a server has started
+                    : _board.Latest.Directory,
+                Sql =
+                    _side.Process is ServerProcess.Running
+                        ? new SqlReading.Unknown("not asked yet")
+                        : new SqlReading.Unknown("PostgreSQL is not running"),
+            }
+        );
         LookAgain();
     }
 
@@ -104,8 +112,7 @@ internal sealed class SimObserver
         {
             _lookAgain = false;
             await LookOnceAsync().ConfigureAwait(false);
-        }
-        while (_lookAgain);
+        } while (_lookAgain);
         _isLooking = false;
     }
 
@@ -135,8 +142,12 @@ internal sealed class SimObserver
     {
         if (_side.Server.Faults.DiskHangs)
         {
-            var answers = await _side.UntilAsync(
-                () => _side.Server.Faults.DiskHangs ? null : true, _side.Now + DiskAnswersWithin, CancellationToken.None)
+            var answers = await _side
+                .UntilAsync(
+                    () => _side.Server.Faults.DiskHangs ? null : true,
+                    _side.Now + DiskAnswersWithin,
+                    CancellationToken.None
+                )
                 .ConfigureAwait(false);
             if (!answers)
             {
@@ -161,7 +172,8 @@ internal sealed class SimObserver
     private async Task MeasureAfterAsync(Measurement previous, Measurement reading)
     {
         await _side.Hop().ConfigureAwait(false);
-        await _side.UntilAsync(() => previous.Answer is not null ? true : null, Instant.Never, CancellationToken.None)
+        await _side
+            .UntilAsync(() => previous.Answer is not null ? true : null, Instant.Never, CancellationToken.None)
             .ConfigureAwait(false);
         var pause = _lastAnswer + AnswerPace - _side.Now;
         if (pause > TimeSpan.Zero)

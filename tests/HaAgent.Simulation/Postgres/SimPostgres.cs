@@ -58,11 +58,13 @@ internal sealed class SimPostgres : IPostgresServer
 
     public void ProbeSoon() => _observer.LookSoon();
 
-    public Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop) => _observer.AnswerAsync(notAfter, stop);
+    public Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop) =>
+        _observer.AnswerAsync(notAfter, stop);
 
     public Task<StepResult> InitializeAsync(CancellationToken stop) => StepAsync(() => _creation.InitializeAsync(stop));
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken stop) => StepAsync(() => _creation.FinishInitializeAsync(stop));
+    public Task<StepResult> FinishInitializeAsync(CancellationToken stop) =>
+        StepAsync(() => _creation.FinishInitializeAsync(stop));
 
     public Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop) =>
         SeenAsync(_start.RunAsync(plan, notAfter, timeout, stop));
@@ -81,11 +83,16 @@ internal sealed class SimPostgres : IPostgresServer
     public async Task<bool> WaitForNoClientBackendsAsync(Instant notAfter, CancellationToken stop)
     {
         await _side.Hop().ConfigureAwait(false);
-        return await _side.UntilAsync(() => _side.Server.HasClientBackends ? null : true, notAfter, stop).ConfigureAwait(false);
+        return await _side
+            .UntilAsync(() => _side.Server.HasClientBackends ? null : true, notAfter, stop)
+            .ConfigureAwait(false);
     }
 
     public async Task<bool> WaitForControlStateAsync(
-        ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop)
+        ImmutableArray<ControlState> states,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         await _side.Hop().ConfigureAwait(false);
         return await _side.UntilAsync(Look, notAfter, stop).ConfigureAwait(false);
@@ -112,7 +119,9 @@ internal sealed class SimPostgres : IPostgresServer
         await _side.Hop().ConfigureAwait(false);
         if (_side.Server.Faults.DiskHangs)
         {
-            await _side.UntilAsync(() => _side.Server.Faults.DiskHangs ? null : true, notAfter, stop).ConfigureAwait(false);
+            await _side
+                .UntilAsync(() => _side.Server.Faults.DiskHangs ? null : true, notAfter, stop)
+                .ConfigureAwait(false);
         }
 
         return _side.Server.Faults.DiskHangs
@@ -126,51 +135,56 @@ internal sealed class SimPostgres : IPostgresServer
         return await _rejoin.ReadControlAsync().ConfigureAwait(false);
     }
 
-    public Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop) => StepAsync(async () =>
-    {
-        const string TooLate = "the time to promote had passed";
-        var server = _side.Server;
-        if (_side.Process is not ServerProcess.Running)
+    public Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop) =>
+        StepAsync(async () =>
         {
-            return "PostgreSQL is not running";
-        }
+            const string TooLate = "the time to promote had passed";
+            var server = _side.Server;
+            if (_side.Process is not ServerProcess.Running)
+            {
+                return "PostgreSQL is not running";
+            }
 
-        await _side.Disk().ConfigureAwait(false);
-        if (_side.Directory.State != ControlState.InArchiveRecovery)
-        {
-            return $"the server is not a standby: its control file says {_side.Directory.State}";
-        }
+            await _side.Disk().ConfigureAwait(false);
+            if (_side.Directory.State != ControlState.InArchiveRecovery)
+            {
+                return $"the server is not a standby: its control file says {_side.Directory.State}";
+            }
 
-        _side.Directory.PassedOver = new(Math.Max(next.Value, 1) - 1);
-        stop.ThrowIfCancellationRequested();
-        var kills = _side.Kills;
-        if (_side.HasPassed(notAfter))
-        {
-            return TooLate;
-        }
+            _side.Directory.PassedOver = new(Math.Max(next.Value, 1) - 1);
+            stop.ThrowIfCancellationRequested();
+            var kills = _side.Kills;
+            if (_side.HasPassed(notAfter))
+            {
+                return TooLate;
+            }
 
-        BeforeEffect?.Invoke("promote");
-        await _side.Here().ConfigureAwait(false);
-        server.WritePromoteFile("agent");
-        if (_side.HasPassed(notAfter) || _side.Kills != kills)
-        {
-            _side.Directory.HasPromoteFile = false;
-            return TooLate;
-        }
+            BeforeEffect?.Invoke("promote");
+            await _side.Here().ConfigureAwait(false);
+            server.WritePromoteFile("agent");
+            if (_side.HasPassed(notAfter) || _side.Kills != kills)
+            {
+                _side.Directory.HasPromoteFile = false;
+                return TooLate;
+            }
 
-        BeforeEffect?.Invoke("signal the promotion");
-        await _side.Here().ConfigureAwait(false);
-        return server.SignalPromotion() ? null : "the server ended";
-    });
+            BeforeEffect?.Invoke("signal the promotion");
+            await _side.Here().ConfigureAwait(false);
+            return server.SignalPromotion() ? null : "the server ended";
+        });
 
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop) =>
         StepAsync(() => _sql.LocalAsync(timeout, (run, done) => run.Checkpoint(done), stop));
 
-    public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) => StepAsync(() => plan.Source is { } source
-        ? _creation.CloneAsync(source, stop)
-        : throw new NotSupportedException("no simulated cluster has a backup")); // so none is configured to copy from one
+    public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) =>
+        StepAsync(() =>
+            plan.Source is { } source
+                ? _creation.CloneAsync(source, stop)
+                : throw new NotSupportedException("no simulated cluster has a backup")
+        ); // so none is configured to copy from one
 
-    public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) => _rejoin.CompareAsync(leader, stop);
+    public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) =>
+        _rejoin.CompareAsync(leader, stop);
 
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) =>
         throw new NotSupportedException("no simulated cluster is a standby cluster");
@@ -179,7 +193,8 @@ internal sealed class SimPostgres : IPostgresServer
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
         Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 
-    public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) => SeenAsync(_rejoin.PrepareRewindAsync(stop));
+    public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) =>
+        SeenAsync(_rejoin.PrepareRewindAsync(stop));
 
     /// <remarks>As in the product, the reading that calls the directory half rewound is replaced before the job ends.</remarks>
     public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop)
@@ -194,63 +209,88 @@ internal sealed class SimPostgres : IPostgresServer
 
     public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken stop) => SeenAsync(ApplyNowAsync(plan, stop));
 
-    public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) => StepAsync(async () =>
-    {
-        await _side.Disk().ConfigureAwait(false);
-        if (_side.Server.Faults.DiskIsFull)
+    public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) =>
+        StepAsync(async () =>
         {
-            return "No space left on device";
-        }
-
-        _side.Server.SetCommitNames(names);
-        var until = _side.Now + NamesWithin;
-        while (_side.Process is ServerProcess.Running && _side.Now < until)
-        {
-            if ((await _observer.AnswerAsync(until, stop).ConfigureAwait(false)).Sql is SqlReading.Answered answered && answered.SynchronousStandbyNames == names)
+            await _side.Disk().ConfigureAwait(false);
+            if (_side.Server.Faults.DiskIsFull)
             {
-                return null;
+                return "No space left on device";
             }
 
-            await _side.Milliseconds(5, 8).ConfigureAwait(false);
-        }
-
-        return "the names are not in force";
-    });
-
-    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) => StepAsync(async () =>
-    {
-        var problems = "";
-        var failed = await _sql.LocalAsync(CommandWithin, (run, done) =>
-        {
-            foreach (var change in changes)
+            _side.Server.SetCommitNames(names);
+            var until = _side.Now + NamesWithin;
+            while (_side.Process is ServerProcess.Running && _side.Now < until)
             {
-                problems += run.Senders.Change(change) is { } problem ? $"{change.Name}: {problem}; " : "";
+                if (
+                    (await _observer.AnswerAsync(until, stop).ConfigureAwait(false)).Sql is SqlReading.Answered answered
+                    && answered.SynchronousStandbyNames == names
+                )
+                {
+                    return null;
+                }
+
+                await _side.Milliseconds(5, 8).ConfigureAwait(false);
             }
 
-            done();
-        }, stop).ConfigureAwait(false);
-        return failed ?? (problems.Length > 0 ? problems : null);
-    });
+            return "the names are not in force";
+        });
 
-    public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => _rejoin.AskSlotsAsync(leader, own, slots, stop);
+    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
+        StepAsync(async () =>
+        {
+            var problems = "";
+            var failed = await _sql.LocalAsync(
+                    CommandWithin,
+                    (run, done) =>
+                    {
+                        foreach (var change in changes)
+                        {
+                            problems += run.Senders.Change(change) is { } problem ? $"{change.Name}: {problem}; " : "";
+                        }
+
+                        done();
+                    },
+                    stop
+                )
+                .ConfigureAwait(false);
+            return failed ?? (problems.Length > 0 ? problems : null);
+        });
+
+    public Task<LeaderSlots> AskSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => _rejoin.AskSlotsAsync(leader, own, slots, stop);
 
     public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
         _rejoin.FetchSlotWalAsync(leader, slot, stop);
 
-    public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) =>
-        StepAsync(() => _rejoin.CopySlotsAsync(leader, slots, stop));
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => StepAsync(() => _rejoin.CopySlotsAsync(leader, slots, stop));
 
     /// <remarks>A full disk comes as a fault of its own.</remarks>
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => Task.FromResult<ByteCount?>(null);
 
-    public Task<StepResult> ResumeReplayAsync(CancellationToken stop) => StepAsync(() =>
-        _sql.LocalAsync(CommandWithin, (run, done) =>
-        {
-            run.Receiver.Resume();
-            done();
-        }, stop));
+    public Task<StepResult> ResumeReplayAsync(CancellationToken stop) =>
+        StepAsync(() =>
+            _sql.LocalAsync(
+                CommandWithin,
+                (run, done) =>
+                {
+                    run.Receiver.Resume();
+                    done();
+                },
+                stop
+            )
+        );
 
-    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop) => _rejoin.ReadHistoryAsync(timeline);
+    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop) =>
+        _rejoin.ReadHistoryAsync(timeline);
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
@@ -273,7 +313,9 @@ internal sealed class SimPostgres : IPostgresServer
         var owed = changed || plan.Force;
         try
         {
-            var problem = plan.Starting ? null : await _sql.LocalAsync(ApplyWithin, (_, done) => done(), stop).ConfigureAwait(false);
+            var problem = plan.Starting
+                ? null
+                : await _sql.LocalAsync(ApplyWithin, (_, done) => done(), stop).ConfigureAwait(false);
             if (problem is not null)
             {
                 return new(false, false, [], problem);

@@ -58,7 +58,8 @@ internal sealed class SimProbe(AgentSide side)
         public void Begin(TimeSpan left)
         {
             _limit = Side.Agent.After(Side.Agent.Host.ToRun(left) + TimeSpan.FromTicks(1), () =>
-                Close(new SqlReading.Unknown($"no answer within {left.TotalSeconds:0.0} s"), abandon: true));
+                Close(new SqlReading.Unknown($"no answer within {left.TotalSeconds:0.0} s"), abandon: true)
+            );
             run.Backends.Died += OnDied;
             Side.Agent.After(Side.Chance.Milliseconds(0.2, 1.5), Send);
         }
@@ -98,7 +99,11 @@ internal sealed class SimProbe(AgentSide side)
 
         private void Ask()
         {
-            if (probe._open != run || probe._generation != run.Commits.Generation || run.Server.Directory.Branch is null)
+            if (
+                probe._open != run
+                || probe._generation != run.Commits.Generation
+                || run.Server.Directory.Branch is null
+            )
             {
                 Back(() => Close(new SqlReading.Unknown("57P01: terminating connection"), abandon: true));
                 return;
@@ -126,7 +131,9 @@ internal sealed class SimProbe(AgentSide side)
                 probe._open = null;
             }
 
-            _answer.TrySetResult((reading, reading is SqlReading.Answered ? ServerAnswer.Version(run.Server.History) : 0));
+            _answer.TrySetResult(
+                (reading, reading is SqlReading.Answered ? ServerAnswer.Version(run.Server.History) : 0)
+            );
         }
     }
 

@@ -28,10 +28,13 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
             Directory.SystemIdentifier,
             Directory.State,
             checkpoint.Position,
-            !isDown ? Lsn.Unknown : side.Server.ShutdownSwitch.IsKnown ? side.Server.ShutdownSwitch : checkpoint.At,
+            !isDown ? Lsn.Unknown
+                : side.Server.ShutdownSwitch.IsKnown ? side.Server.ShutdownSwitch
+                : checkpoint.At,
             Directory.MinimumRecoveryEnd is { } minimum ? new(minimum.Branch.Number, minimum.At) : WalPosition.Unknown,
             isDown ? checkpoint.End : Lsn.Unknown,
-            ChecksumsOrHints: true);
+            ChecksumsOrHints: true
+        );
     }
 
     public async Task<HistoryFile?> ReadHistoryAsync(Timeline timeline)
@@ -54,35 +57,71 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
     {
         await side.Hop().ConfigureAwait(false);
         var facts = await LocalAsync(stop).ConfigureAwait(false);
-        var problem = await sql.RemoteAsync(leader.ConnUrl, Within, run =>
-        {
-            var there = run.Server.Directory;
-            var branch = there.Branch!; // it runs
-            facts = run.IsInRecovery
-                ? facts with { LeaderInRecovery = true, Unknown = $"{leader.Name} is still in recovery" }
-                : facts with
+        var problem = await sql.RemoteAsync(
+                leader.ConnUrl,
+                Within,
+                run =>
                 {
-                    LeaderSystemIdentifier = there.SystemIdentifier,
-                    LeaderTimeline = branch.Number,
-                    LeaderHistory = branch.History(),
-                    IsSameTimeline = IsSameTimeline(facts.Local, there),
-                };
-        }, stop).ConfigureAwait(false);
+                    var there = run.Server.Directory;
+                    var branch = there.Branch!; // it runs
+                    facts = run.IsInRecovery
+                        ? facts with
+                        {
+                            LeaderInRecovery = true,
+                            Unknown = $"{leader.Name} is still in recovery",
+                        }
+                        : facts with
+                        {
+                            LeaderSystemIdentifier = there.SystemIdentifier,
+                            LeaderTimeline = branch.Number,
+                            LeaderHistory = branch.History(),
+                            IsSameTimeline = IsSameTimeline(facts.Local, there),
+                        };
+                },
+                stop
+            )
+            .ConfigureAwait(false);
         return problem is null ? facts : new() { Unknown = problem };
     }
 
     /// <remarks>A simulated server needs no system tables, so the promise is there as soon as the slot is.</remarks>
-    public async Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop)
+    public async Task<LeaderSlots> AskSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    )
     {
         await side.Hop().ConfigureAwait(false);
         var answer = LeaderSlots.Unknown("");
-        var problem = await sql.RemoteAsync(leader.ConnUrl, Within, run => answer = new(
-            "",
-            run.IsInRecovery ? [] : [.. slots.Where(slot => run.Server.Directory.Slots.GetValueOrDefault(slot.Name)?.IsPhysical == false).Select(slot => new LeaderSlot(
-                slot.Name, 1,
-                run.Server.Directory.Slots[slot.Name].Restart < Lsn.Min(Directory.Oldest, run.Server.Directory.Oldest)
-                    ? "its WAL is gone" : ""))],
-            run.Server.Directory.Slots.ContainsKey(own) ? 1 : null), stop).ConfigureAwait(false);
+        var problem = await sql.RemoteAsync(
+                leader.ConnUrl,
+                Within,
+                run =>
+                    answer = new(
+                        "",
+                        run.IsInRecovery
+                            ? []
+                            :
+                            [
+                                .. slots
+                                    .Where(slot =>
+                                        run.Server.Directory.Slots.GetValueOrDefault(slot.Name)?.IsPhysical == false
+                                    )
+                                    .Select(slot => new LeaderSlot(
+                                        slot.Name,
+                                        1,
+                                        run.Server.Directory.Slots[slot.Name].Restart
+                                        < Lsn.Min(Directory.Oldest, run.Server.Directory.Oldest)
+                                            ? "its WAL is gone"
+                                            : ""
+                                    )),
+                            ],
+                        run.Server.Directory.Slots.ContainsKey(own) ? 1 : null
+                    ),
+                stop
+            )
+            .ConfigureAwait(false);
         return problem is null ? answer : LeaderSlots.Unknown(problem);
     }
 
@@ -91,9 +130,17 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         await side.Hop().ConfigureAwait(false);
         var oldestThere = Lsn.Unknown;
         var problem = await sql.RemoteAsync(
-            leader.ConnUrl, Within, run => oldestThere = run.Server.Directory.Oldest, stop).ConfigureAwait(false);
-        if (problem is not null || side.Process is ServerProcess.None
-            || !Directory.Slots.TryGetValue(name, out var slot))
+                leader.ConnUrl,
+                Within,
+                run => oldestThere = run.Server.Directory.Oldest,
+                stop
+            )
+            .ConfigureAwait(false);
+        if (
+            problem is not null
+            || side.Process is ServerProcess.None
+            || !Directory.Slots.TryGetValue(name, out var slot)
+        )
         {
             return new(SlotWalState.Unknown, problem ?? "");
         }
@@ -108,7 +155,11 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
     }
 
     /// <returns>What failed; null: done.</returns>
-    public async Task<string?> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop)
+    public async Task<string?> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    )
     {
         if (side.Process is not ServerProcess.None)
         {
@@ -116,8 +167,23 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         }
 
         SimSlot[] copied = [];
-        var problem = await sql.RemoteAsync(leader.ConnUrl, Within, run => copied = run.IsInRecovery ? [] :
-            [.. run.Server.Directory.Slots.Values.Where(slot => slots.Any(wanted => wanted.Name == slot.Name && wanted.Plugin == slot.Plugin)).Select(slot => slot.Copy())], stop).ConfigureAwait(false);
+        var problem = await sql.RemoteAsync(
+                leader.ConnUrl,
+                Within,
+                run =>
+                    copied = run.IsInRecovery
+                        ? []
+                        :
+                        [
+                            .. run
+                                .Server.Directory.Slots.Values.Where(slot =>
+                                    slots.Any(wanted => wanted.Name == slot.Name && wanted.Plugin == slot.Plugin)
+                                )
+                                .Select(slot => slot.Copy()),
+                        ],
+                stop
+            )
+            .ConfigureAwait(false);
         await side.Disk().ConfigureAwait(false);
         foreach (var slot in copied)
         {
@@ -163,7 +229,8 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
             return obstacle;
         }
 
-        var complaint = await tools.RunAsync(ended => Rewinding.Rewind(side.Server, leader.ConnUrl, ended), stop)
+        var complaint = await tools
+            .RunAsync(ended => Rewinding.Rewind(side.Server, leader.ConnUrl, ended), stop)
             .ConfigureAwait(false);
         if (complaint is null or Rewinding.NotNeeded)
         {
@@ -171,7 +238,8 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         }
 
         var isWell = false;
-        await sql.RemoteAsync(leader.ConnUrl, LeaderAnswersWithin, run => isWell = !run.IsInRecovery, stop).ConfigureAwait(false);
+        await sql.RemoteAsync(leader.ConnUrl, LeaderAnswersWithin, run => isWell = !run.IsInRecovery, stop)
+            .ConfigureAwait(false);
         var usable = await ReadControlAsync().ConfigureAwait(false) is not null;
         return new(isWell || !usable ? RewindOutcome.Failed : RewindOutcome.NotBegun, $"pg_rewind: {complaint}");
     }
@@ -196,34 +264,46 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
             return false;
         }
 
-        if (own.Beginning != theirs.Beginning && Directory.Oldest <= own.Beginning.From && there.Oldest <= theirs.Beginning.From)
+        if (
+            own.Beginning != theirs.Beginning
+            && Directory.Oldest <= own.Beginning.From
+            && there.Oldest <= theirs.Beginning.From
+        )
         {
             return false;
         }
 
         var end = Lsn.Min(local.Lsn, left);
-        return end > there.Flushed ? false : end.IsKnown && end >= there.Oldest ? there.Branch!.Includes(own.Owner(end), end, there.Flushed) : null;
+        return end > there.Flushed ? false
+            : end.IsKnown && end >= there.Oldest ? there.Branch!.Includes(own.Owner(end), end, there.Flushed)
+            : null;
     }
 
-    private static bool TellsItsTimeline(ControlFacts control) => control.State switch
-    {
-        ControlState.ShutDown => true,
-        ControlState.ShutDownInRecovery => control.MinimumRecoveryEnd.Timeline <= control.Checkpoint.Timeline,
-        _ => false,
-    };
+    private static bool TellsItsTimeline(ControlFacts control) =>
+        control.State switch
+        {
+            ControlState.ShutDown => true,
+            ControlState.ShutDownInRecovery => control.MinimumRecoveryEnd.Timeline <= control.Checkpoint.Timeline,
+            _ => false,
+        };
 
     private async Task<DivergenceFacts> LocalAsync(CancellationToken stop)
     {
         if (side.Process is ServerProcess.Running && board.Latest.Sql is SqlReading.Answered)
         {
             DivergenceFacts? running = null;
-            var problem = await sql.LocalAsync(Within, (run, done) =>
-            {
-                var position = run.IsInRecovery ? run.Replayed : Directory.Flushed;
-                var branch = run.IsInRecovery ? Directory.Branch!.Owner(position) : Directory.Branch!; // it runs
-                running = new() { Local = new(branch.Number, position), LocalInRecovery = run.IsInRecovery };
-                done();
-            }, stop).ConfigureAwait(false);
+            var problem = await sql.LocalAsync(
+                    Within,
+                    (run, done) =>
+                    {
+                        var position = run.IsInRecovery ? run.Replayed : Directory.Flushed;
+                        var branch = run.IsInRecovery ? Directory.Branch!.Owner(position) : Directory.Branch!; // it runs
+                        running = new() { Local = new(branch.Number, position), LocalInRecovery = run.IsInRecovery };
+                        done();
+                    },
+                    stop
+                )
+                .ConfigureAwait(false);
             return running ?? new() { Unknown = problem ?? "no answer" };
         }
 
@@ -235,10 +315,17 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         var minimum = control.MinimumRecoveryEnd;
         return control.State switch
         {
-            ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery when minimum.Lsn.IsKnown && minimum.Timeline.IsKnown =>
-                new() { Local = minimum, LocalInRecovery = true },
-            ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery or ControlState.ShutDown =>
-                new() { Local = control.Checkpoint, LocalEndOfCheckpoint = control.EndOfCheckpoint },
+            ControlState.ShutDownInRecovery
+            or ControlState.InArchiveRecovery when minimum.Lsn.IsKnown && minimum.Timeline.IsKnown => new()
+            {
+                Local = minimum,
+                LocalInRecovery = true,
+            },
+            ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery or ControlState.ShutDown => new()
+            {
+                Local = control.Checkpoint,
+                LocalEndOfCheckpoint = control.EndOfCheckpoint,
+            },
             _ => new()
             {
                 Local = new(Directory.Branch!.Number, Lsn.Unknown), // there is a control file

@@ -53,10 +53,14 @@ internal sealed class SimServer : IGuarded
     public event Action? Changed;
 
     /// <summary>It could acknowledge a write from some client at this very instant.</summary>
-    public bool IsWritable => Run is { IsInRecovery: false, HasClients: true, Backends: { IsDead: false, IsFrozen: false } } run
+    public bool IsWritable =>
+        Run is { IsInRecovery: false, HasClients: true, Backends: { IsDead: false, IsFrozen: false } } run
         && !Faults.DiskIsFull
-        && ((run.Accepts && !run.Postmaster.IsDead && !run.Postmaster.IsFrozen)
-            || run.Commits.OpenSessions > 0 || run.Commits.UnderWay > 0);
+        && (
+            (run.Accepts && !run.Postmaster.IsDead && !run.Postmaster.IsFrozen)
+            || run.Commits.OpenSessions > 0
+            || run.Commits.UnderWay > 0
+        );
 
     public bool HasPostmaster => Run is { Postmaster.IsDead: false };
 
@@ -91,12 +95,12 @@ internal sealed class SimServer : IGuarded
         }
 
         World.Network.Send(fromHost, Host.Name, () => Run?.Postmaster.Deliver(() =>
-        {
-            if (Run is { Accepts: true } run)
             {
-                run.Backends.Deliver(() => run.Commits.Write(fromHost, acknowledged));
-            }
-        }));
+                if (Run is { Accepts: true } run)
+                {
+                    run.Backends.Deliver(() => run.Commits.Write(fromHost, acknowledged));
+                }
+            }));
         return true;
     }
 
@@ -122,8 +126,10 @@ internal sealed class SimServer : IGuarded
         }
 
         Run = new(this);
-        Write($"the postmaster starts on {Directory.Branch?.ToString() ?? "nothing"}, {Directory.State}"
-            + (Directory.HasStandbySignal ? ", as a standby" : ""));
+        Write(
+            $"the postmaster starts on {Directory.Branch?.ToString() ?? "nothing"}, {Directory.State}"
+                + (Directory.HasStandbySignal ? ", as a standby" : "")
+        );
         Run.Recovery.Begin();
         RaiseChanged();
         return null;

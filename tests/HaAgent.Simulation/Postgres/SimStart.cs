@@ -51,7 +51,10 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
         var url = asPrimary ? null : follow?.ConnUrl;
         var slot = url is not null && server.UsesSlots ? new NodeName(server.Name).SlotName() : null;
         var names = server.Directory.IsSynchronous == false ? "" : server.Directory.CommitNames; // the operator has set none of his own
-        var changed = server.Directory.UpstreamUrl != url || server.Directory.SlotName != slot || server.Directory.CommitNames != names;
+        var changed =
+            server.Directory.UpstreamUrl != url
+            || server.Directory.SlotName != slot
+            || server.Directory.CommitNames != names;
         server.Directory.CommitNames = names;
         server.Directory.UpstreamUrl = url;
         server.Directory.SlotName = slot;
@@ -59,7 +62,12 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
     }
 
     private async Task<StartResult> LaunchAsync(
-        StartPlan plan, Instant notAfter, Instant until, int kills, CancellationToken stop)
+        StartPlan plan,
+        Instant notAfter,
+        Instant until,
+        int kills,
+        CancellationToken stop
+    )
     {
         var server = side.Server;
         if (server.Faults.DiskIsFull)
@@ -72,7 +80,11 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
             return Failed("it is not the directory that PostgreSQL ran from");
         }
 
-        server.Directory.CommitNames = !plan.AsPrimary ? server.Directory.IsSynchronous == true ? SyncNames.Placeholder : "" : plan.CommitNames ?? server.Directory.CommitNames;
+        server.Directory.CommitNames = !plan.AsPrimary
+            ? server.Directory.IsSynchronous == true
+                ? SyncNames.Placeholder
+                : ""
+            : plan.CommitNames ?? server.Directory.CommitNames;
         WriteFiles(server, plan.AsPrimary, plan.Follow);
         server.Directory.PassedOver = Timeline.Unknown;
         server.Directory.HasStandbySignal = !plan.AsPrimary && server.Directory.Content == DirectoryContent.Initialized;
@@ -104,7 +116,14 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
     private async Task<StartResult> WaitUntilReadyAsync(Instant until, CancellationToken stop)
     {
         var ready = await side.UntilAsync(
-            () => side.Held is not { } run ? false : run.Accepts ? true : null, until, stop).ConfigureAwait(false);
+                () =>
+                    side.Held is not { } run ? false
+                    : run.Accepts ? true
+                    : null,
+                until,
+                stop
+            )
+            .ConfigureAwait(false);
         return ready ? new(StartOutcome.Running, "")
             : side.Held is null ? Failed("the server ended while starting")
             : new(StartOutcome.StillStarting, "the server is still starting up");

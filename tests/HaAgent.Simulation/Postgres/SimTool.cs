@@ -62,7 +62,12 @@ internal sealed class SourceWatch(SimServer target, SimServer source, SimTool to
         var step = left < LookEvery ? left : LookEvery;
         tool.Process.After(step, () =>
         {
-            if (_run is null || source.Run != _run || _run.Commits.Generation != _generation || _run.IsInRecovery != _wasInRecovery)
+            if (
+                _run is null
+                || source.Run != _run
+                || _run.Commits.Generation != _generation
+                || _run.IsInRecovery != _wasInRecovery
+            )
             {
                 done("the source has gone");
             }

@@ -28,17 +28,28 @@ internal sealed class SqlWork(AgentSide side)
 
         return there.Run is not { } run
             ? "connection refused"
-            : await AskAsync(run, connect, (at, done) =>
-            {
-                if (network.ReachBoth(here, there.Host.Name))
-                {
-                    work(at);
-                    done();
-                }
-            }, stop).ConfigureAwait(false);
+            : await AskAsync(
+                    run,
+                    connect,
+                    (at, done) =>
+                    {
+                        if (network.ReachBoth(here, there.Host.Name))
+                        {
+                            work(at);
+                            done();
+                        }
+                    },
+                    stop
+                )
+                .ConfigureAwait(false);
     }
 
-    private async Task<string?> AskAsync(ServerRun run, TimeSpan within, Action<ServerRun, Action> work, CancellationToken stop)
+    private async Task<string?> AskAsync(
+        ServerRun run,
+        TimeSpan within,
+        Action<ServerRun, Action> work,
+        CancellationToken stop
+    )
     {
         string? problem = "";
         var until = side.Now + within;
@@ -92,12 +103,12 @@ internal sealed class SqlWork(AgentSide side)
         void OnBroken() => End("the connection is broken");
 
         void End(string? with) => side.Agent.After(side.Chance.Milliseconds(0.1, 1), () =>
-        {
-            if (problem is "")
             {
-                problem = with;
-                side.Wake();
-            }
-        });
+                if (problem is "")
+                {
+                    problem = with;
+                    side.Wake();
+                }
+            });
     }
 }

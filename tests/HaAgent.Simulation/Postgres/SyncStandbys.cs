@@ -24,7 +24,8 @@ internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> 
         return new(
             open == 2 && words[0].Equals("any", StringComparison.OrdinalIgnoreCase),
             open < 0 ? 1 : int.Parse(words[open - 1], CultureInfo.InvariantCulture),
-            [.. list.Where(word => word != ",").Select(word => word.StartsWith('"') ? word[1..] : word)]);
+            [.. list.Where(word => word != ",").Select(word => word.StartsWith('"') ? word[1..] : word)]
+        );
     }
 
     /// <summary>1 for the first of the list; 0 for one that is not listed, or when nobody is.</summary>
@@ -61,7 +62,10 @@ internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> 
 
     /// <summary>As <c>pg_stat_replication</c> tells it.</summary>
     public string State(IReadOnlyList<WalStream> streams, WalStream of) =>
-        of.Priority == 0 || Needed == 0 ? "async" : Any ? "quorum" : Counts(streams, of) ? "sync" : "potential";
+        of.Priority == 0 || Needed == 0 ? "async"
+        : Any ? "quorum"
+        : Counts(streams, of) ? "sync"
+        : "potential";
 
     /// <summary>With FIRST the best of those who stream count, and no others.</summary>
     private bool Counts(IReadOnlyList<WalStream> streams, WalStream of)
@@ -75,8 +79,13 @@ internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> 
         foreach (var stream in streams)
         {
             isAfter |= stream == of;
-            before += stream != of && stream.IsStreaming && stream.Priority > 0
-                && (stream.Priority < of.Priority || (stream.Priority == of.Priority && !isAfter)) ? 1 : 0;
+            before +=
+                stream != of
+                && stream.IsStreaming
+                && stream.Priority > 0
+                && (stream.Priority < of.Priority || (stream.Priority == of.Priority && !isAfter))
+                    ? 1
+                    : 0;
         }
 
         return Any || before < Needed;

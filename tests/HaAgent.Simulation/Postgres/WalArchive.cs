@@ -32,7 +32,11 @@ internal sealed class WalArchive(ulong segment = 64 << 10)
         (Branch Branch, Lsn End)? best = null;
         foreach (var (kept, end) in _kept)
         {
-            if (end > position && kept.Includes(branch, position, end) && (best is null || kept.Number > best.Value.Branch.Number))
+            if (
+                end > position
+                && kept.Includes(branch, position, end)
+                && (best is null || kept.Number > best.Value.Branch.Number)
+            )
             {
                 best = (kept, end);
             }

@@ -211,8 +211,14 @@ internal sealed class WalReceiver(ServerRun run)
             return;
         }
 
-        if (upstream.Run is not { Accepts: true } there || there == run || there.Postmaster.IsDead || there.Postmaster.IsFrozen
-            || there.Backends.IsFrozen || !World.Network.ReachBoth(Server.Host.Name, upstream.Host.Name))
+        if (
+            upstream.Run is not { Accepts: true } there
+            || there == run
+            || there.Postmaster.IsDead
+            || there.Postmaster.IsFrozen
+            || there.Backends.IsFrozen
+            || !World.Network.ReachBoth(Server.Host.Name, upstream.Host.Name)
+        )
         {
             Again($"{upstream.Name} takes no connections");
             return;
@@ -258,7 +264,9 @@ internal sealed class WalReceiver(ServerRun run)
         var theirs = there.Server.Directory.Branch!; // a server runs
         if (theirs.Includes(branch, Directory.Written, new(ulong.MaxValue)))
         {
-            World.Count(Directory.Written > there.SendLimit ? "ahead of its upstream" : "waits for its slot or its WAL");
+            World.Count(
+                Directory.Written > there.SendLimit ? "ahead of its upstream" : "waits for its slot or its WAL"
+            );
         }
         else
         {
@@ -272,7 +280,8 @@ internal sealed class WalReceiver(ServerRun run)
         {
             World.Count("caught up from the archive");
             Directory.Branch = more.Branch;
-            Directory.HighestKnown = more.Branch.Number > Directory.HighestKnown ? more.Branch.Number : Directory.HighestKnown;
+            Directory.HighestKnown =
+                more.Branch.Number > Directory.HighestKnown ? more.Branch.Number : Directory.HighestKnown;
             Directory.Written = Directory.Flushed = more.End;
             Replay(more.End);
             run.Recovery.CheckConsistency();

@@ -27,7 +27,9 @@ internal sealed class WalSenders(ServerRun run)
     public bool HasTwinOf(SimServer standby, Branch branch, Lsn position)
     {
         var own = Directory.Branch!; // a server runs
-        return Directory.SystemIdentifier == standby.Directory.SystemIdentifier && own.Number == branch.Number && own.Beginning != branch.Beginning
+        return Directory.SystemIdentifier == standby.Directory.SystemIdentifier
+            && own.Number == branch.Number
+            && own.Beginning != branch.Beginning
             && position <= run.SendLimit;
     }
 
@@ -155,12 +157,22 @@ internal sealed class WalSenders(ServerRun run)
         switch (change)
         {
             case SlotChange.CreatePhysical when slot is null:
-                Directory.Slots.Add(change.Name, new(change.Name) { Restart = Lsn.Max(Directory.Checkpoint!.Redo, Directory.Oldest) });
+                Directory.Slots.Add(
+                    change.Name,
+                    new(change.Name) { Restart = Lsn.Max(Directory.Checkpoint!.Redo, Directory.Oldest) }
+                );
                 return null;
             case SlotChange.CreateLogical when run.IsInRecovery:
                 return "55000: logical decoding cannot be used while in recovery";
             case SlotChange.CreateLogical create when slot is null:
-                Directory.Slots.Add(create.Name, new(create.Name, create.Database, create.Plugin) { Restart = run.SendLimit, Confirmed = run.SendLimit });
+                Directory.Slots.Add(
+                    create.Name,
+                    new(create.Name, create.Database, create.Plugin)
+                    {
+                        Restart = run.SendLimit,
+                        Confirmed = run.SendLimit,
+                    }
+                );
                 run.Server.History.LogicalSlots++;
                 return null;
             case SlotChange.Drop when slot?.User is not null:
@@ -183,7 +195,8 @@ internal sealed class WalSenders(ServerRun run)
             case SlotChange.AdvanceLogical advance when advance.To < slot.Confirmed:
                 return $"22023: the least position is {slot.Confirmed}";
             case SlotChange.AdvanceLogical advance:
-                slot.Confirmed = slot.Restart = advance.To < run.Replayed || !run.IsInRecovery ? advance.To : run.Replayed;
+                slot.Confirmed = slot.Restart =
+                    advance.To < run.Replayed || !run.IsInRecovery ? advance.To : run.Replayed;
                 return null;
             default:
                 return null; // it exists

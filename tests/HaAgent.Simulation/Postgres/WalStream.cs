@@ -117,8 +117,9 @@ internal sealed class WalStream
         {
             // The kernel sends it again until somebody answers, or the timeout comes.
             _due = true;
-            World.Time.After(Retransmit, () => _sender.Backends.Deliver(() =>
-                Send(_sender.Server.Directory.Branch ?? branch, _sender.SendLimit)));
+            World.Time.After(Retransmit, () =>
+                _sender.Backends.Deliver(() => Send(_sender.Server.Directory.Branch ?? branch, _sender.SendLimit))
+            );
             return;
         }
 
@@ -242,13 +243,13 @@ internal sealed class WalStream
         if (!_receiverOpen && _senderOpen && World.Network.Reaches(Here, There))
         {
             World.Time.After(_chance.Milliseconds(0.2, 2), () => _sender.Backends.Deliver(() =>
-            {
-                if (_senderOpen)
                 {
-                    _senderOpen = false;
-                    _sender.Senders.Remove(this);
-                }
-            }));
+                    if (_senderOpen)
+                    {
+                        _senderOpen = false;
+                        _sender.Senders.Remove(this);
+                    }
+                }));
         }
     }
 

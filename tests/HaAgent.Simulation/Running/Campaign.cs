@@ -6,7 +6,13 @@ namespace HaAgent.Simulation.Running;
 
 /// <param name="Hash">Of the journal: the same for the same seed.</param>
 /// <param name="Events">That happened in virtual time.</param>
-internal sealed record Outcome(ulong Seed, ulong Hash, long Events, TimeSpan Simulated, IReadOnlyList<Violation> Violations)
+internal sealed record Outcome(
+    ulong Seed,
+    ulong Hash,
+    long Events,
+    TimeSpan Simulated,
+    IReadOnlyList<Violation> Violations
+)
 {
     /// <summary>Runs one history.</summary>
     public static (Outcome Outcome, History History) Of(ulong seed, Action<History>? prepare = null)
@@ -60,7 +66,10 @@ internal sealed class Campaign
     {
         var watch = Stopwatch.StartNew();
         _next = -1;
-        var workers = Enumerable.Range(0, threads).Select(_ => new Thread(() => Work(from, count, stopAtFirst, laws), 16 << 20)).ToArray();
+        var workers = Enumerable
+            .Range(0, threads)
+            .Select(_ => new Thread(() => Work(from, count, stopAtFirst, laws), 16 << 20))
+            .ToArray();
         foreach (var worker in workers)
         {
             worker.Start();
@@ -80,7 +89,8 @@ internal sealed class Campaign
         {
             var trace = new DecisionTrace();
             var (outcome, history) = Outcome.Of(from + (ulong)i, prepared =>
-                prepared.Cluster.Turned += (node, status) => trace.Add(prepared.World.Time.Now, node.Name, status));
+                prepared.Cluster.Turned += (node, status) => trace.Add(prepared.World.Time.Now, node.Name, status)
+            );
             lock (_coverage)
             {
                 foreach (var (what, times) in history.World.Coverage)

@@ -46,7 +46,12 @@ internal static class CoverageRules
             var seen = campaign.Coverage.GetValueOrDefault(what);
             var enough = seen >= Math.Floor(atLeast * scale);
             ok &= enough;
-            to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {(enough ? "  " : "!!")} {what,-44} {seen,8} (per 1,000: {seen / scale,8:0}, wanted {atLeast})"));
+            to.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"  {(enough ? "  " : "!!")} {what, -44} {seen, 8} (per 1,000: {seen / scale, 8:0}, wanted {atLeast})"
+                )
+            );
         }
 
         to.WriteLine("coverage:");
@@ -66,31 +71,42 @@ internal static class CoverageRules
         }
 
         var known = Deeds.All.Select(deed => Deed.Counted + deed).ToHashSet();
-        foreach (var what in campaign.Coverage.Keys.Where(what => what.StartsWith(Deed.Counted, StringComparison.Ordinal) && !known.Contains(what)))
+        foreach (
+            var what in campaign.Coverage.Keys.Where(what =>
+                what.StartsWith(Deed.Counted, StringComparison.Ordinal) && !known.Contains(what)
+            )
+        )
         {
             ok = false;
-            to.WriteLine($"  !! {what,-44} is missing in {nameof(Deeds)}");
+            to.WriteLine($"  !! {what, -44} is missing in {nameof(Deeds)}");
         }
 
         foreach (var (excuse, atMost) in Excuses)
         {
-            var seen = campaign.Coverage.Where(pair => pair.Key.StartsWith(excuse, StringComparison.Ordinal)).Sum(pair => pair.Value);
+            var seen = campaign
+                .Coverage.Where(pair => pair.Key.StartsWith(excuse, StringComparison.Ordinal))
+                .Sum(pair => pair.Value);
             var few = seen <= atMost * Math.Max(1, scale);
             ok &= few;
-            to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {(few ? "  " : "!!")} {excuse,-44} {seen,8} (per 1,000: {seen / scale,8:0}, at most {atMost})"));
+            to.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"  {(few ? "  " : "!!")} {excuse, -44} {seen, 8} (per 1,000: {seen / scale, 8:0}, at most {atMost})"
+                )
+            );
         }
 
         foreach (var (what, seen) in campaign.Coverage)
         {
             if (!Demanded(what))
             {
-                to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"     {what,-44} {seen,8}"));
+                to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"     {what, -44} {seen, 8}"));
             }
         }
 
         return ok;
     }
 
-    private static bool Demanded(string what) => what.StartsWith("fault ", StringComparison.Ordinal)
-        || Deeds.Common.Any(deed => what == Deed.Counted + deed);
+    private static bool Demanded(string what) =>
+        what.StartsWith("fault ", StringComparison.Ordinal) || Deeds.Common.Any(deed => what == Deed.Counted + deed);
 }

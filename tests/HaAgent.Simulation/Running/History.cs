@@ -43,14 +43,10 @@ internal sealed class History
     private bool _isHealed;
 
     public History(ulong seed)
-        : this(seed, ClusterPlan.Of(seed))
-    {
-    }
+        : this(seed, ClusterPlan.Of(seed)) { }
 
     private History(ulong seed, ClusterPlan plan)
-        : this(seed, plan, FaultPlan.Of(seed, Quiet + Later(plan), LastFault + Later(plan)))
-    {
-    }
+        : this(seed, plan, FaultPlan.Of(seed, Quiet + Later(plan), LastFault + Later(plan))) { }
 
     public History(ulong seed, ClusterPlan plan, FaultPlan faults)
     {
@@ -72,8 +68,12 @@ internal sealed class History
     /// <summary>
     /// Nothing has been wrong for a while, and the lease is long enough to outlast a restart of etcd.
     /// </summary>
-    private bool IsCalm => World.Time.Now > _watch.NeedlessStops.CalmFrom && _lasting.Count == 0
-        && Cluster.IsHealthy && !_watch.Exceptions.IsLockUnreliable && !Cluster.Plan.HasShortTimes;
+    private bool IsCalm =>
+        World.Time.Now > _watch.NeedlessStops.CalmFrom
+        && _lasting.Count == 0
+        && Cluster.IsHealthy
+        && !_watch.Exceptions.IsLockUnreliable
+        && !Cluster.Plan.HasShortTimes;
 
     private static TimeSpan Later(ClusterPlan plan) => plan.HasShortTimes ? Lowering : TimeSpan.Zero;
 
@@ -162,7 +162,10 @@ internal sealed class History
             at = events == 0 ? World.Time.Now : at;
             if (events > Flood)
             {
-                Cluster.Violations.Add("rules", $"{Flood} events within a tenth of a second: somebody goes round in a circle");
+                Cluster.Violations.Add(
+                    "rules",
+                    $"{Flood} events within a tenth of a second: somebody goes round in a circle"
+                );
             }
 
             if (Cluster.Violations.Found.Count > 0)
@@ -192,7 +195,10 @@ internal sealed class History
             return;
         }
 
-        World.Journal.Write("FAULT", $"{kind.Name}: {fault.What}{(fault.Lasts > TimeSpan.Zero ? $" for {fault.Lasts.TotalSeconds:0.0} s" : "")}");
+        World.Journal.Write(
+            "FAULT",
+            $"{kind.Name}: {fault.What}{(fault.Lasts > TimeSpan.Zero ? $" for {fault.Lasts.TotalSeconds:0.0} s" : "")}"
+        );
         if (mustBeHarmless)
         {
             World.Count("DCS rollbacks under a healthy cluster");

@@ -55,8 +55,10 @@ internal sealed class RecoveryOperator(SimCluster cluster)
 
     private static bool HasDiverged(SimNode node, SimNode leader)
     {
-        if (node.Server.Directory is not { Branch: { } own } directory
-            || leader.Server.Directory.Branch is not { } theirs)
+        if (
+            node.Server.Directory is not { Branch: { } own } directory
+            || leader.Server.Directory.Branch is not { } theirs
+        )
         {
             return false;
         }
@@ -67,10 +69,11 @@ internal sealed class RecoveryOperator(SimCluster cluster)
     private bool FailOver()
     {
         var mayLackCommits = cluster.Etcd.WasRolledBack || cluster.Nodes.Any(node => node.Server.Directory.WasReplaced);
-        var isReported = cluster.Nodes.Any(
-            node => node.Agent?.Board.Latest is { MayNotLead: not null } or { Trouble: not null });
-        var running = cluster.Nodes
-            .Where(node => node.Agent?.Board.Latest is { Postgres.IsRunning: true, MayNotLead: null })
+        var isReported = cluster.Nodes.Any(node =>
+            node.Agent?.Board.Latest is { MayNotLead: not null } or { Trouble: not null }
+        );
+        var running = cluster
+            .Nodes.Where(node => node.Agent?.Board.Latest is { Postgres.IsRunning: true, MayNotLead: null })
             .ToList();
         if (_failovers == MostFailovers || !mayLackCommits || !isReported || running.Count == 0)
         {

@@ -11,10 +11,13 @@ internal static class Report
 
     public static void Summary(Campaign campaign, TextWriter to)
     {
-        to.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{campaign.Done} histories, {campaign.Simulated.TotalHours:0.0} simulated hours, {campaign.Events} events in {campaign.Took.TotalSeconds:0.0} s "
-            + $"({campaign.Took.TotalMilliseconds / Math.Max(1, campaign.Done):0.0} ms each); {campaign.Failed.Count} with a violation"));
+        to.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{campaign.Done} histories, {campaign.Simulated.TotalHours:0.0} simulated hours, {campaign.Events} events in {campaign.Took.TotalSeconds:0.0} s "
+                    + $"({campaign.Took.TotalMilliseconds / Math.Max(1, campaign.Done):0.0} ms each); {campaign.Failed.Count} with a violation"
+            )
+        );
     }
 
     /// <summary>The seed once more, with its journal, cut to what led to the violation.</summary>
@@ -23,18 +26,18 @@ internal static class Report
         var lines = new Queue<string>();
         var decisions = new List<string>();
         var (again, history) = Outcome.Of(outcome.Seed, prepared => prepared.World.Journal.Listener = line =>
-        {
-            lines.Enqueue(line);
-            if (lines.Count > Lines)
             {
-                lines.Dequeue();
-            }
+                lines.Enqueue(line);
+                if (lines.Count > Lines)
+                {
+                    lines.Dequeue();
+                }
 
-            if (line.Contains("(rule ", StringComparison.Ordinal))
-            {
-                decisions.Add(line);
-            }
-        });
+                if (line.Contains("(rule ", StringComparison.Ordinal))
+                {
+                    decisions.Add(line);
+                }
+            });
         to.WriteLine();
         to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {outcome.Seed}, commit {Commit()}"));
         to.WriteLine($"  cluster: {history.Cluster.Plan}");
@@ -57,8 +60,14 @@ internal static class Report
 
         foreach (var node in history.Cluster.Nodes)
         {
-            to.WriteLine($"  {node}: rule {node.Agent?.Board.Latest?.RuleId ?? "(no agent)"}; {node.Agent?.Board.Latest?.ReasonText}; server {node.ServerState}");
-            foreach (var decision in decisions.FindAll(line => line.Contains($" {node} ", StringComparison.Ordinal)).TakeLast(DecisionsOfEach))
+            to.WriteLine(
+                $"  {node}: rule {node.Agent?.Board.Latest?.RuleId ?? "(no agent)"}; {node.Agent?.Board.Latest?.ReasonText}; server {node.ServerState}"
+            );
+            foreach (
+                var decision in decisions
+                    .FindAll(line => line.Contains($" {node} ", StringComparison.Ordinal))
+                    .TakeLast(DecisionsOfEach)
+            )
             {
                 to.WriteLine($"    {decision}");
             }
@@ -68,5 +77,9 @@ internal static class Report
     }
 
     private static string Commit() =>
-        Assembly.GetExecutingAssembly().GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
+        Assembly
+            .GetExecutingAssembly()
+            .GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+            ?.InformationalVersion
+        ?? "unknown";
 }

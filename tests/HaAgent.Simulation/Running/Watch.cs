@@ -105,7 +105,8 @@ internal sealed class Watch
         };
         _cluster.Etcd.KeyChanged += OnKeyChanged;
         _cluster.Etcd.EndedByOthers += Exceptions.Excuse;
-        _cluster.Etcd.Faults.ReplyLost += lost => Count(lost.Applied ? "fault reply lost" : "reply lost, nothing applied");
+        _cluster.Etcd.Faults.ReplyLost += lost =>
+            Count(lost.Applied ? "fault reply lost" : "reply lost, nothing applied");
         _cluster.Refused += _answers.Refused;
         _cluster.Turned += (node, status) => OnTurned(node, status.Decision.Reason.Id);
         _cluster.Turned += (_, status) => NoteTimes(status);
@@ -134,11 +135,20 @@ internal sealed class Watch
         {
             if (node.Agent?.ForeignPost is { } stack)
             {
-                _cluster.Violations.Add("code", $"something was posted to the pump of {node} from a foreign thread: {stack}");
+                _cluster.Violations.Add(
+                    "code",
+                    $"something was posted to the pump of {node} from a foreign thread: {stack}"
+                );
             }
         }
 
-        if (_oneWriter.Checked == 0 || _promotions.Checked == 0 || _leases.Checked == 0 || _word.Checked == 0 || _callbacks.Checked == 0)
+        if (
+            _oneWriter.Checked == 0
+            || _promotions.Checked == 0
+            || _leases.Checked == 0
+            || _word.Checked == 0
+            || _callbacks.Checked == 0
+        )
         {
             _cluster.Violations.Add("run", "nothing was ever checked");
         }
@@ -158,7 +168,10 @@ internal sealed class Watch
             _handOvers.BecameWritable(node);
             _synchronous.BecameWritable(node);
             _timelines.BecameWritable(server);
-            if (_promotedAt.Remove(node, out var issued) && (_cluster.World.Time.Now - issued).TotalSeconds > _cluster.Times.Ttl)
+            if (
+                _promotedAt.Remove(node, out var issued)
+                && (_cluster.World.Time.Now - issued).TotalSeconds > _cluster.Times.Ttl
+            )
             {
                 Count("promotion outlived the ttl");
             }
@@ -174,7 +187,8 @@ internal sealed class Watch
                 _word.Promoted(Node(server));
             }
         };
-        servers.TooLate += server => _cluster.Violations.Add("not-after", $"{server.Name} is made writable after the last moment for it");
+        servers.TooLate += server =>
+            _cluster.Violations.Add("not-after", $"{server.Name} is made writable after the last moment for it");
         servers.RewindBegun += (target, _) => _destructive.Touched(Node(target), "rewound");
         servers.Discarded += (server, _) =>
         {
@@ -218,8 +232,10 @@ internal sealed class Watch
 
     private void JudgeDiscard(SimServer server, string reason)
     {
-        if (reason is nameof(DiscardReason.DivergedTimelines) or nameof(DiscardReason.RewindFailed)
-            && _cluster.LeaderNode is { Server: { Run.IsInRecovery: false } leader })
+        if (
+            reason is nameof(DiscardReason.DivergedTimelines) or nameof(DiscardReason.RewindFailed)
+            && _cluster.LeaderNode is { Server: { Run.IsInRecovery: false } leader }
+        )
         {
             _newer.Touched(server, leader, DestructiveSteps.Removed);
         }

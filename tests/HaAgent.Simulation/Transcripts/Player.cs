@@ -38,7 +38,8 @@ internal sealed partial class Player
 
     private SimWorld World => _world ?? throw new TranscriptException("a transcript begins with: given N servers");
 
-    private SimCluster Cluster => _cluster ?? throw new TranscriptException("a transcript begins with: given N servers");
+    private SimCluster Cluster =>
+        _cluster ?? throw new TranscriptException("a transcript begins with: given N servers");
 
     private Watch Watch => _watch ?? throw new TranscriptException("a transcript begins with: given N servers");
 
@@ -156,7 +157,12 @@ internal sealed partial class Player
 
         _names[match.Groups[1].Value] = Cluster.LeaderNode ?? throw new TranscriptException("nobody leads");
         var replicas = Cluster.Nodes.Where(node => node != Cluster.LeaderNode).ToArray();
-        foreach (var (name, node) in match.Groups[2].Value.Split([", ", " and "], StringSplitOptions.RemoveEmptyEntries).Zip(replicas))
+        foreach (
+            var (name, node) in match
+                .Groups[2]
+                .Value.Split([", ", " and "], StringSplitOptions.RemoveEmptyEntries)
+                .Zip(replicas)
+        )
         {
             _names[name] = node;
         }
@@ -203,7 +209,8 @@ internal sealed partial class Player
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
-    private static TimeSpan Seconds(string text) => TimeSpan.FromSeconds(double.Parse(text, CultureInfo.InvariantCulture));
+    private static TimeSpan Seconds(string text) =>
+        TimeSpan.FromSeconds(double.Parse(text, CultureInfo.InvariantCulture));
 
     [GeneratedRegex(@"^(\w+) be the leader(?:, (.+) the replicas?)?$")]
     private static partial Regex Names();

@@ -17,29 +17,39 @@ internal sealed partial class Player
     private static readonly (string Pattern, Action<Player, GroupCollection> Act)[] ServerActs =
     [
         (@"(\w+) is tagged (\w+)", (p, g) => p.Tag(p.Node(g[1].Value), new() { [g[2].Value] = true })),
-        (@"(\w+) is tagged (\w+) (\d+)", (p, g) => p.Tag(p.Node(g[1].Value), new() { [g[2].Value] = Number(g[3].Value) })),
+        (@"(\w+) is tagged (\w+) (\d+)", (p, g) =>
+            p.Tag(p.Node(g[1].Value), new() { [g[2].Value] = Number(g[3].Value) })
+        ),
         (@"(\w+) is not tagged any more", (p, g) => p.Tag(p.Node(g[1].Value), null)),
         (@"(\w+)'s certificate has run out", (p, g) => p.Node(g[1].Value).Host.HasOldCertificate = true),
         (@"(\w+)'s certificate is renewed", (p, g) => p.Node(g[1].Value).Host.HasOldCertificate = false),
-
-        (@"the answers to (\w+)'s next (\d+) keepalives are ([\d.]+) s late",
-            (p, g) => p.DelayKeepalives(p.Node(g[1].Value), Number(g[2].Value), Seconds(g[3].Value))),
-
-        (@"(\w+)'s replay is paused again and again for ([\d.]+) s",
-            (p, g) => p.KeepPaused(p.Node(g[1].Value).Server, p.World.Time.Now + Seconds(g[2].Value))),
-        (@"(\w+)'s PostgreSQL hangs as soon as it takes writes", (p, g) => p.HangWhenWritable(p.Node(g[1].Value).Server)),
+        (@"the answers to (\w+)'s next (\d+) keepalives are ([\d.]+) s late", (p, g) =>
+            p.DelayKeepalives(p.Node(g[1].Value), Number(g[2].Value), Seconds(g[3].Value))
+        ),
+        (@"(\w+)'s replay is paused again and again for ([\d.]+) s", (p, g) =>
+            p.KeepPaused(p.Node(g[1].Value).Server, p.World.Time.Now + Seconds(g[2].Value))
+        ),
+        (@"(\w+)'s PostgreSQL hangs as soon as it takes writes", (p, g) =>
+            p.HangWhenWritable(p.Node(g[1].Value).Server)
+        ),
         (@"(\w+)'s PostgreSQL is stopped by hand", (p, g) => p.Node(g[1].Value).Server.OperatorStop(StopMode.Fast)),
         (@"(\w+)'s PostgreSQL is started by hand", (p, g) => p.Node(g[1].Value).Server.Start()),
         (@"(\w+)'s PostgreSQL is started by hand as a standby", (p, g) => StartAsStandby(p.Node(g[1].Value).Server)),
-
         (@"(\w+)'s next rewind fails", (p, g) => p.Node(g[1].Value).Server.Faults.FailNextRewind = true),
-        (@"(\w+)'s directory cannot be removed at first", (p, g) => p.Node(g[1].Value).Server.Faults.FailNextRemoval = true),
+        (@"(\w+)'s directory cannot be removed at first", (p, g) =>
+            p.Node(g[1].Value).Server.Faults.FailNextRemoval = true
+        ),
         (@"(\w+)'s directory is moved away under the running server", (p, g) => p.MoveAway(p.Node(g[1].Value).Server)),
         (@"(\w+)'s PostgreSQL ends and its control file is lost", (p, g) => LoseControlFile(p.Node(g[1].Value).Server)),
-        (@"a backup of another cluster is put in the place of (\w+)'s data", (p, g) => p.PutForeignData(p.Node(g[1].Value).Server)),
-
-        (@"a switchover from (\w+) to (\w+) is written into the store", (p, g) => p.WriteRequest(p.Node(g[1].Value).Name, p.Node(g[2].Value).Name)),
-        ("the cluster's name is deleted from the store", (p, _) => p.Excused(() => p.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "initialize"))),
+        (@"a backup of another cluster is put in the place of (\w+)'s data", (p, g) =>
+            p.PutForeignData(p.Node(g[1].Value).Server)
+        ),
+        (@"a switchover from (\w+) to (\w+) is written into the store", (p, g) =>
+            p.WriteRequest(p.Node(g[1].Value).Name, p.Node(g[2].Value).Name)
+        ),
+        ("the cluster's name is deleted from the store", (p, _) =>
+            p.Excused(() => p.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "initialize"))
+        ),
         (@"a failover to (\w+) is written into the store", (p, g) => p.WriteRequest("", p.Node(g[1].Value).Name)),
     ];
 
@@ -134,5 +144,8 @@ internal sealed partial class Player
 
     /// <summary>As the peer's tool does it when no member's REST API answers: nobody has looked whether it can be done.</summary>
     private void WriteRequest(string leader, string candidate) =>
-        Cluster.Etcd.Faults.Put(SimCluster.Prefix + "failover", FailoverRecordWriter.Write(new(leader), new(candidate), null));
+        Cluster.Etcd.Faults.Put(
+            SimCluster.Prefix + "failover",
+            FailoverRecordWriter.Write(new(leader), new(candidate), null)
+        );
 }

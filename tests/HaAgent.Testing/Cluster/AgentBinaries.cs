@@ -13,7 +13,8 @@ namespace HaAgent.Testing.Cluster;
 public static class AgentBinaries
 {
     private static readonly Lazy<string> AgentFile = new(() =>
-        FromEnvironment("HAAGENT_BIN") is { } native ? ForServiceUser(native) : BuiltAgent);
+        FromEnvironment("HAAGENT_BIN") is { } native ? ForServiceUser(native) : BuiltAgent
+    );
 
     private static readonly Lazy<string> BuiltAgentFile = new(() => PrepareManaged("src/HaAgent", "haagent"));
 
@@ -22,7 +23,8 @@ public static class AgentBinaries
     private static readonly Lazy<string> RuntimeRoot = new(FindAccessibleRuntime);
 
     private static readonly Lazy<string> StartupHookFile = new(() =>
-        ForServiceUser(FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll")));
+        ForServiceUser(FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll"))
+    );
 
     private static readonly Lazy<TempFolder> Copies = new(() =>
     {
@@ -51,18 +53,20 @@ public static class AgentBinaries
     public static string? RepositoryFolder { get; } = FindRepository();
 
     /// <summary>The files that a program needs: a managed one its directory, the native agent its guard.</summary>
-    public static IEnumerable<string> FilesOfProgram(string file) => IsManaged(file)
-        ? Directory.EnumerateFiles(Path.GetDirectoryName(file)!)
-        : new[] { file, file + "-guard" }.Where(File.Exists);
+    public static IEnumerable<string> FilesOfProgram(string file) =>
+        IsManaged(file)
+            ? Directory.EnumerateFiles(Path.GetDirectoryName(file)!)
+            : new[] { file, file + "-guard" }.Where(File.Exists);
 
     private static bool IsManaged(string program) => File.Exists(program + ".dll");
 
-    private static string? FromEnvironment(string variable) => Environment.GetEnvironmentVariable(variable) switch
-    {
-        null or "" => null,
-        var path when File.Exists(path) => path,
-        var path => throw new FileNotFoundException($"{variable} is set to {path}, which does not exist."),
-    };
+    private static string? FromEnvironment(string variable) =>
+        Environment.GetEnvironmentVariable(variable) switch
+        {
+            null or "" => null,
+            var path when File.Exists(path) => path,
+            var path => throw new FileNotFoundException($"{variable} is set to {path}, which does not exist."),
+        };
 
     private static string FindBuilt(string project, string name)
     {

@@ -62,26 +62,32 @@ public sealed record AgentConfiguration
         return string.Concat(document.Select(section => Section(section.Key, section.Value)));
     }
 
-    private JsonObject Document() => new()
-    {
-        ["scope"] = Scope,
-        ["namespace"] = "/service/",
-        ["name"] = Name,
-        ["restapi"] = new JsonObject
+    private JsonObject Document() =>
+        new()
         {
-            ["listen"] = $"{Address}:{RestPort}",
-            ["connect_address"] = $"{Address}:{RestPort}",
-            ["authentication"] = User(RestClient.Username, RestClient.Password),
-        },
-        ["etcd3"] = new JsonObject { ["hosts"] = new JsonArray([.. EtcdHosts.Select(host => (JsonNode)host)]) },
-        ["bootstrap"] = new JsonObject
-        {
-            ["dcs"] = Dcs(),
-            ["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "UTF8" }, "data-checksums"),
-        },
-        ["postgresql"] = Postgresql(),
-        ["tags"] = new JsonObject { ["nofailover"] = false, ["noloadbalance"] = false, ["clonefrom"] = false },
-    };
+            ["scope"] = Scope,
+            ["namespace"] = "/service/",
+            ["name"] = Name,
+            ["restapi"] = new JsonObject
+            {
+                ["listen"] = $"{Address}:{RestPort}",
+                ["connect_address"] = $"{Address}:{RestPort}",
+                ["authentication"] = User(RestClient.Username, RestClient.Password),
+            },
+            ["etcd3"] = new JsonObject { ["hosts"] = new JsonArray([.. EtcdHosts.Select(host => (JsonNode)host)]) },
+            ["bootstrap"] = new JsonObject
+            {
+                ["dcs"] = Dcs(),
+                ["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "UTF8" }, "data-checksums"),
+            },
+            ["postgresql"] = Postgresql(),
+            ["tags"] = new JsonObject
+            {
+                ["nofailover"] = false,
+                ["noloadbalance"] = false,
+                ["clonefrom"] = false,
+            },
+        };
 
     private JsonObject Dcs()
     {
@@ -102,44 +108,49 @@ public sealed record AgentConfiguration
         return dcs;
     }
 
-    private JsonObject Postgresql() => new()
-    {
-        ["listen"] = $"{Address}:{PostgresPort}",
-        ["connect_address"] = $"{Address}:{PostgresPort}",
-        ["data_dir"] = DataDirectory,
-        ["bin_dir"] = BinFolder,
-        ["pgpass"] = Path.Combine(RunFolder, "pgpass"),
-        ["authentication"] = new JsonObject
+    private JsonObject Postgresql() =>
+        new()
         {
-            ["superuser"] = User(Superuser, SuperuserPassword),
-            ["replication"] = User("replicator", ReplicationPassword),
-            ["rewind"] = User("rewind_user", RewindPassword),
-        },
-        ["parameters"] = new JsonObject { ["unix_socket_directories"] = RunFolder },
-        ["pg_hba"] = new JsonArray(
-            "local all all trust",
-            $"host replication replicator {Clients} scram-sha-256",
-            $"host all all {Clients} scram-sha-256"),
-    };
+            ["listen"] = $"{Address}:{PostgresPort}",
+            ["connect_address"] = $"{Address}:{PostgresPort}",
+            ["data_dir"] = DataDirectory,
+            ["bin_dir"] = BinFolder,
+            ["pgpass"] = Path.Combine(RunFolder, "pgpass"),
+            ["authentication"] = new JsonObject
+            {
+                ["superuser"] = User(Superuser, SuperuserPassword),
+                ["replication"] = User("replicator", ReplicationPassword),
+                ["rewind"] = User("rewind_user", RewindPassword),
+            },
+            ["parameters"] = new JsonObject { ["unix_socket_directories"] = RunFolder },
+            ["pg_hba"] = new JsonArray(
+                "local all all trust",
+                $"host replication replicator {Clients} scram-sha-256",
+                $"host all all {Clients} scram-sha-256"
+            ),
+        };
 
-    private static JsonObject Tls(TestCertificates files) => new()
-    {
-        ["restapi"] = new JsonObject
+    private static JsonObject Tls(TestCertificates files) =>
+        new()
         {
-            ["certfile"] = files.ServerCertificate,
-            ["keyfile"] = files.ServerKey,
-            ["cafile"] = files.Authority,
-            ["verify_client"] = "required",
-        },
-        ["ctl"] = new JsonObject { ["certfile"] = files.ClientCertificate, ["keyfile"] = files.ClientKey },
-    };
+            ["restapi"] = new JsonObject
+            {
+                ["certfile"] = files.ServerCertificate,
+                ["keyfile"] = files.ServerKey,
+                ["cafile"] = files.Authority,
+                ["verify_client"] = "required",
+            },
+            ["ctl"] = new JsonObject { ["certfile"] = files.ClientCertificate, ["keyfile"] = files.ClientKey },
+        };
 
-    private static JsonObject User(string name, string password) => new() { ["username"] = name, ["password"] = password };
+    private static JsonObject User(string name, string password) =>
+        new() { ["username"] = name, ["password"] = password };
 
     /// <summary>One top-level section in block style, its content in lines where it helps a reader.</summary>
-    private static string Section(string key, JsonNode? value) => value is JsonObject map
-        ? string.Create(CultureInfo.InvariantCulture, $"{key}:\n{string.Concat(map.Select(Line))}")
-        : $"{key}: {Inline(value)}\n";
+    private static string Section(string key, JsonNode? value) =>
+        value is JsonObject map
+            ? string.Create(CultureInfo.InvariantCulture, $"{key}:\n{string.Concat(map.Select(Line))}")
+            : $"{key}: {Inline(value)}\n";
 
     private static string Line(KeyValuePair<string, JsonNode?> entry) => $"  {entry.Key}: {Inline(entry.Value)}\n";
 

@@ -24,11 +24,8 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
     public string Program { get; } = AgentBinaries.BuiltAgent;
 
     /// <summary>Added to the agent's environment.</summary>
-    public Dictionary<string, string?> Environment => new()
-    {
-        ["DOTNET_STARTUP_HOOKS"] = AgentBinaries.StartupHook,
-        ["HAAGENT_TEST_POOL"] = _poolPipe,
-    };
+    public Dictionary<string, string?> Environment =>
+        new() { ["DOTNET_STARTUP_HOOKS"] = AgentBinaries.StartupHook, ["HAAGENT_TEST_POOL"] = _poolPipe };
 
     /// <summary>Whether whoever writes to the log now waits.</summary>
     public bool IsLogBlocked => _log is { } log && !log.TryWrite("\n"u8);
@@ -49,7 +46,8 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
         Fifo.Create(LogPipe);
         Fifo.Create(_poolPipe);
         _reader = ChildProcess.Start(
-            new ChildProcessSpec("cat", [LogPipe]) { LogFile = logFile, WorkingFolder = folder });
+            new ChildProcessSpec("cat", [LogPipe]) { LogFile = logFile, WorkingFolder = folder }
+        );
     }
 
     /// <summary>The reader of the log hangs, and the pipe to it is full.</summary>
@@ -57,10 +55,9 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
     {
         var reader = _reader ?? throw new InvalidOperationException("The agent was not started.");
         reader.Freeze();
-        await Eventually.HoldsAsync(
-            "the reader of the log stands still",
-            Soon,
-            () => LinuxProcesses.OfSession(reader.Pid).All(p => p.State == 'T'));
+        await Eventually.HoldsAsync("the reader of the log stands still", Soon, () =>
+            LinuxProcesses.OfSession(reader.Pid).All(p => p.State == 'T')
+        );
         _log = Fifo.OpenForWriting(LogPipe);
         _log.Fill();
     }
@@ -69,8 +66,7 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
     public async Task FillPoolAsync(int items)
     {
         QueueInPool(items.ToString(CultureInfo.InvariantCulture));
-        await Eventually.HoldsAsync(
-            $"{items} work items hold a thread of the pool", Soon, () => ItemsInPool == items);
+        await Eventually.HoldsAsync($"{items} work items hold a thread of the pool", Soon, () => ItemsInPool == items);
     }
 
     /// <summary>Every thread of the agent's pool is held, and it gets no more of them, until <see cref="Release"/>.</summary>
@@ -78,8 +74,7 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
     public async Task FillPoolWhollyAsync(int threads)
     {
         QueueInPool("all");
-        await Eventually.HoldsAsync(
-            "every thread of the pool is held", Soon, () => ItemsInPool == threads);
+        await Eventually.HoldsAsync("every thread of the pool is held", Soon, () => ItemsInPool == threads);
     }
 
     /// <summary>Everything goes on as before.</summary>

@@ -43,24 +43,28 @@ public sealed class AgentProcess : IAsyncDisposable
     public bool IsRunning => _runs.Count > 0 && !Agent.HasExited;
 
     /// <summary>For a report: does the agent run, and if not, how did it end?</summary>
-    public string Condition => _runs.Count == 0 ? "not started" : IsRunning ? "running" : $"ended with exit code {Agent.ExitCode}";
+    public string Condition =>
+        _runs.Count == 0 ? "not started"
+        : IsRunning ? "running"
+        : $"ended with exit code {Agent.ExitCode}";
 
     public string ConnectionString => Npgsql(Configuration, Configuration.PostgresPort, Configuration.Address);
 
     /// <summary>A connection string as the cluster's superuser.</summary>
-    public static string Npgsql(AgentConfiguration configuration, int port, string address = "127.0.0.1") => new NpgsqlConnectionStringBuilder
-    {
-        Host = address,
-        Port = port,
-        Database = "postgres",
-        Username = AgentConfiguration.Superuser,
-        Password = configuration.SuperuserPassword,
-        SslMode = SslMode.Disable,
-        Pooling = false,
-        Timeout = 2,
-        CommandTimeout = 5,
-        CancellationTimeout = -1, // a server that hangs will not confirm a cancellation either
-    }.ConnectionString;
+    public static string Npgsql(AgentConfiguration configuration, int port, string address = "127.0.0.1") =>
+        new NpgsqlConnectionStringBuilder
+        {
+            Host = address,
+            Port = port,
+            Database = "postgres",
+            Username = AgentConfiguration.Superuser,
+            Password = configuration.SuperuserPassword,
+            SslMode = SslMode.Disable,
+            Pooling = false,
+            Timeout = 2,
+            CommandTimeout = 5,
+            CancellationTimeout = -1, // a server that hangs will not confirm a cancellation either
+        }.ConnectionString;
 
     /// <summary>Replaces the configuration file; the agent reads it at its start or on <see cref="Signal.Hangup"/>.</summary>
     public void WriteConfiguration(AgentConfiguration configuration)
@@ -81,20 +85,26 @@ public sealed class AgentProcess : IAsyncDisposable
         }
 
         _hold?.Prepare(LogFile);
-        _runs.Add(ChildProcess.Start(new ChildProcessSpec(_hold?.Program ?? _program ?? AgentBinaries.Agent, [ConfigurationFile])
-        {
-            LogFile = LogFile,
-            OutputPipe = _hold?.LogPipe,
-            WorkingFolder = Folder,
-            Host = Configuration.Host,
-            Wrapper = wrapper ?? [],
-            Environment = new Dictionary<string, string?>(_hold?.Environment ?? environment ?? new Dictionary<string, string?>())
-            {
-                ["RUNTIME_DIRECTORY"] = Configuration.RunFolder,
-                ["HOME"] = Folder,
-                ["NOTIFY_SOCKET"] = environment?.GetValueOrDefault("NOTIFY_SOCKET"),
-            },
-        }));
+        _runs.Add(
+            ChildProcess.Start(
+                new ChildProcessSpec(_hold?.Program ?? _program ?? AgentBinaries.Agent, [ConfigurationFile])
+                {
+                    LogFile = LogFile,
+                    OutputPipe = _hold?.LogPipe,
+                    WorkingFolder = Folder,
+                    Host = Configuration.Host,
+                    Wrapper = wrapper ?? [],
+                    Environment = new Dictionary<string, string?>(
+                        _hold?.Environment ?? environment ?? new Dictionary<string, string?>()
+                    )
+                    {
+                        ["RUNTIME_DIRECTORY"] = Configuration.RunFolder,
+                        ["HOME"] = Folder,
+                        ["NOTIFY_SOCKET"] = environment?.GetValueOrDefault("NOTIFY_SOCKET"),
+                    },
+                }
+            )
+        );
     }
 
     /// <summary>SIGTERM, and the exit code of the orderly end.</summary>
@@ -131,18 +141,23 @@ public sealed class AgentProcess : IAsyncDisposable
     }
 
     /// <summary>What an operator at the shell does to this server without asking its agent.</summary>
-    public async Task PgCtlAsync(string verb, params string[] options) => (await Command.RunAsync(
-        Path.Combine(Configuration.BinFolder, "pg_ctl"),
-        [verb, "--pgdata", DataDirectory, "--wait", .. options],
-        TimeSpan.FromSeconds(60),
-        unprivileged: true)).OrThrow();
+    public async Task PgCtlAsync(string verb, params string[] options) =>
+        (
+            await Command.RunAsync(
+                Path.Combine(Configuration.BinFolder, "pg_ctl"),
+                [verb, "--pgdata", DataDirectory, "--wait", .. options],
+                TimeSpan.FromSeconds(60),
+                unprivileged: true
+            )
+        ).OrThrow();
 
     /// <summary>What the agent has published, as a load balancer would get it; never measured for the answer.</summary>
-    public async Task<JsonObject> PublishedAsync() => (await Rest.GetAsync("/health")) switch
-    {
-        { Code: 0, Body: var why } => throw new IOException($"{Name} does not answer: {why}"),
-        var answer => answer.Json.AsObject(),
-    };
+    public async Task<JsonObject> PublishedAsync() =>
+        (await Rest.GetAsync("/health")) switch
+        {
+            { Code: 0, Body: var why } => throw new IOException($"{Name} does not answer: {why}"),
+            var answer => answer.Json.AsObject(),
+        };
 
     /// <summary>The operator's sentence of the agent's last decision; null when it does not answer.</summary>
     public async Task<string?> ReasonAsync() => (string?)(await Rest.StatusAsync())?["haagent"]?["reason"];
@@ -151,10 +166,14 @@ public sealed class AgentProcess : IAsyncDisposable
 
     /// <summary>The processes of a program, such as <c>pg_basebackup</c>, that were given this node's data directory.</summary>
     public IReadOnlyList<LinuxProcess> ToolProcesses(string program) =>
-    [
-        .. LinuxProcesses.All().Where(process => process.Title.Contains($"/{program} ", StringComparison.Ordinal)
-            && process.Title.Contains(DataDirectory, StringComparison.Ordinal)),
-    ];
+        [
+            .. LinuxProcesses
+                .All()
+                .Where(process =>
+                    process.Title.Contains($"/{program} ", StringComparison.Ordinal)
+                    && process.Title.Contains(DataDirectory, StringComparison.Ordinal)
+                ),
+        ];
 
     /// <summary>The postmaster's pid; null when the data directory has no running one.</summary>
     public int? PostmasterPid()
@@ -162,7 +181,10 @@ public sealed class AgentProcess : IAsyncDisposable
         try
         {
             var first = File.ReadLines(Path.Combine(DataDirectory, "postmaster.pid")).FirstOrDefault();
-            return int.TryParse(first, CultureInfo.InvariantCulture, out var pid) && pid > 1 && LinuxProcesses.IsAlive(pid) ? pid : null;
+            return
+                int.TryParse(first, CultureInfo.InvariantCulture, out var pid) && pid > 1 && LinuxProcesses.IsAlive(pid)
+                ? pid
+                : null;
         }
         catch (IOException)
         {
@@ -200,7 +222,9 @@ public sealed class AgentProcess : IAsyncDisposable
     {
         try
         {
-            return await QueryAsync("SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'") == "t";
+            return await QueryAsync(
+                    "SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'"
+                ) == "t";
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
         {
@@ -215,7 +239,8 @@ public sealed class AgentProcess : IAsyncDisposable
         return process.TotalProcessorTime;
     }
 
-    public string LastLog(int lines = 30) => File.Exists(LogFile) ? string.Join('\n', File.ReadLines(LogFile).TakeLast(lines)) : "";
+    public string LastLog(int lines = 30) =>
+        File.Exists(LogFile) ? string.Join('\n', File.ReadLines(LogFile).TakeLast(lines)) : "";
 
     public async ValueTask DisposeAsync()
     {

@@ -59,4 +59,9 @@ public sealed record ClusterOptions
     public PreferredPorts Prefer { get; init; } = new();
 }
 
-public sealed record PreferredPorts(int? Rest = null, int? Postgres = null, int? Etcd = null, HaProxyPorts? HaProxy = null);
+public sealed record PreferredPorts(
+    int? Rest = null,
+    int? Postgres = null,
+    int? Etcd = null,
+    HaProxyPorts? HaProxy = null
+);

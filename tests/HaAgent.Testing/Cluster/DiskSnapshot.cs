@@ -68,8 +68,10 @@ public sealed class DiskSnapshot : IDisposable
         return running.Count == 0;
     }
 
-    private static IEnumerable<string> DiskEntries(AgentProcess node) => Directory.GetFileSystemEntries(node.Folder)
-        .Except([node.ConfigurationFile, node.LogFile, node.Configuration.RunFolder]);
+    private static IEnumerable<string> DiskEntries(AgentProcess node) =>
+        Directory
+            .GetFileSystemEntries(node.Folder)
+            .Except([node.ConfigurationFile, node.LogFile, node.Configuration.RunFolder]);
 
     private static async Task CopyAsync(IEnumerable<string> paths, string target) =>
         (await Command.RunAsync("cp", ["-a", .. paths, target], Timeout)).OrThrow();

@@ -61,7 +61,8 @@ public sealed class RestClient : IDisposable
 
     public Task<RestAnswer> DeleteAsync(string path) => SendAsync(HttpMethod.Delete, path, new JsonObject(), default);
 
-    public Task<RestAnswer> PatchConfigAsync(JsonObject change) => SendAsync(HttpMethod.Patch, "/config", change, default);
+    public Task<RestAnswer> PatchConfigAsync(JsonObject change) =>
+        SendAsync(HttpMethod.Patch, "/config", change, default);
 
     /// <param name="whole">Takes the place of the stored one; the API wants an object.</param>
     public Task<RestAnswer> PutConfigAsync(JsonNode whole) => SendAsync(HttpMethod.Put, "/config", whole, default);
@@ -75,7 +76,9 @@ public sealed class RestClient : IDisposable
         {
             request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
             request.Headers.Authorization = new AuthenticationHeaderValue(
-                "Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Username}:{Password}")));
+                "Basic",
+                Convert.ToBase64String(Encoding.UTF8.GetBytes($"{Username}:{Password}"))
+            );
         }
 
         try

@@ -45,14 +45,16 @@ public sealed class TestCluster : IAsyncDisposable
         var cluster = new TestCluster(options, TempFolder.Create("c", options.WithSpace));
         try
         {
-            cluster.Store = options.Store ?? await EtcdServers.StartAsync(
-                new()
-                {
-                    Members = options.EtcdMembers,
-                    Folder = cluster.Folder,
-                    FirstPort = options.Prefer.Etcd,
-                    Address = options.Network?.StoreAddress ?? "127.0.0.1",
-                });
+            cluster.Store = options.Store
+                ?? await EtcdServers.StartAsync(
+                    new()
+                    {
+                        Members = options.EtcdMembers,
+                        Folder = cluster.Folder,
+                        FirstPort = options.Prefer.Etcd,
+                        Address = options.Network?.StoreAddress ?? "127.0.0.1",
+                    }
+                );
             foreach (var name in options.Names.Take(options.Nodes))
             {
                 cluster._nodes.Add(await cluster.CreateNodeAsync(name));
@@ -119,7 +121,11 @@ public sealed class TestCluster : IAsyncDisposable
 
         if (_options.HaProxy)
         {
-            HaProxy = HaProxyProcess.Start(Path.Combine(Folder, "haproxy"), _nodes, _options.Prefer.HaProxy ?? new HaProxyPorts());
+            HaProxy = HaProxyProcess.Start(
+                Path.Combine(Folder, "haproxy"),
+                _nodes,
+                _options.Prefer.HaProxy ?? new HaProxyPorts()
+            );
         }
 
         var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(60), stop: stop);
@@ -151,37 +157,51 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>Waits for a leader that accepts writes.</summary>
     /// <param name="otherThan">... and is not this one.</param>
     public Task<AgentProcess> WaitForLeaderAsync(
-        TimeSpan within, AgentProcess? otherThan = null, CancellationToken stop = default) => Eventually.YieldsAsync(
-        otherThan is null ? "some node leads and accepts writes" : $"a node other than {otherThan.Name} leads and accepts writes",
-        within,
-        async () => await LeaderAsync() is { } leader && leader != otherThan ? leader : null,
-        stop);
+        TimeSpan within,
+        AgentProcess? otherThan = null,
+        CancellationToken stop = default
+    ) =>
+        Eventually.YieldsAsync(
+            otherThan is null
+                ? "some node leads and accepts writes"
+                : $"a node other than {otherThan.Name} leads and accepts writes",
+            within,
+            async () => await LeaderAsync() is { } leader && leader != otherThan ? leader : null,
+            stop
+        );
 
-    public Task WaitForLeaderAsync(AgentProcess expected, TimeSpan within) => Eventually.HoldsAsync(
-        $"{expected.Name} leads and accepts writes", within, async () => await LeaderAsync() == expected);
+    public Task WaitForLeaderAsync(AgentProcess expected, TimeSpan within) =>
+        Eventually.HoldsAsync($"{expected.Name} leads and accepts writes", within, async () =>
+            await LeaderAsync() == expected
+        );
 
     /// <summary>Waits until so many replicas stream from the leader, and say so in their REST answers.</summary>
-    public Task WaitForReplicasAsync(int count, TimeSpan within, CancellationToken stop = default) => Eventually.HoldsAsync(
-        $"{count} replicas stream from the leader",
-        within,
-        async () => (await StreamingAsync()).Count >= count,
-        stop);
+    public Task WaitForReplicasAsync(int count, TimeSpan within, CancellationToken stop = default) =>
+        Eventually.HoldsAsync(
+            $"{count} replicas stream from the leader",
+            within,
+            async () => (await StreamingAsync()).Count >= count,
+            stop
+        );
 
-    public Task WaitUntilStreamingAsync(AgentProcess node, TimeSpan within) => Eventually.HoldsAsync(
-        $"{node.Name} streams from the leader",
-        within,
-        async () => (await StreamingAsync()).Contains(node.Name));
+    public Task WaitUntilStreamingAsync(AgentProcess node, TimeSpan within) =>
+        Eventually.HoldsAsync($"{node.Name} streams from the leader", within, async () =>
+            (await StreamingAsync()).Contains(node.Name)
+        );
 
     /// <summary>Waits until these nodes have replayed what the leader has written until now.</summary>
-    public static async Task WaitUntilCaughtUpAsync(AgentProcess leader, IEnumerable<AgentProcess> replicas, TimeSpan within)
+    public static async Task WaitUntilCaughtUpAsync(
+        AgentProcess leader,
+        IEnumerable<AgentProcess> replicas,
+        TimeSpan within
+    )
     {
         var position = await leader.QueryAsync("SELECT pg_current_wal_flush_lsn()");
         foreach (var replica in replicas)
         {
-            await Eventually.HoldsAsync(
-                $"{replica.Name} has replayed {position}",
-                within,
-                async () => await replica.QueryAsync($"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t");
+            await Eventually.HoldsAsync($"{replica.Name} has replayed {position}", within, async () =>
+                await replica.QueryAsync($"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t"
+            );
         }
     }
 
@@ -195,7 +215,8 @@ public sealed class TestCluster : IAsyncDisposable
         }
 
         var names = await leader.QueryAsync(
-            "SELECT string_agg(application_name, ',') FROM pg_stat_replication WHERE state = 'streaming'");
+            "SELECT string_agg(application_name, ',') FROM pg_stat_replication WHERE state = 'streaming'"
+        );
         foreach (var node in _nodes.Where(n => (names ?? "").Split(',').Contains(n.Name)))
         {
             if (await node.Rest.CheckAsync("/replica") == 200)
@@ -213,10 +234,15 @@ public sealed class TestCluster : IAsyncDisposable
     {
         const string Wanted = "ANY 1 (*)";
         var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(30));
-        var answer = await leader.Rest.PatchConfigAsync(new JsonObject
-        {
-            ["postgresql"] = new JsonObject { ["parameters"] = new JsonObject { ["synchronous_standby_names"] = Wanted } },
-        });
+        var answer = await leader.Rest.PatchConfigAsync(
+            new JsonObject
+            {
+                ["postgresql"] = new JsonObject
+                {
+                    ["parameters"] = new JsonObject { ["synchronous_standby_names"] = Wanted },
+                },
+            }
+        );
         if (answer.Code != 200)
         {
             throw new InvalidOperationException($"PATCH /config answered {answer.Code}: {answer.Body}");
@@ -227,7 +253,8 @@ public sealed class TestCluster : IAsyncDisposable
             await Eventually.HoldsAsync(
                 $"{node.Name} has synchronous_standby_names = {Wanted}",
                 TimeSpan.FromSeconds(30),
-                async () => await node.QueryAsync("SHOW synchronous_standby_names") == Wanted);
+                async () => await node.QueryAsync("SHOW synchronous_standby_names") == Wanted
+            );
         }
     }
 
@@ -242,7 +269,8 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>A client that writes to whichever node lets it.</summary>
-    public WriterClient StartWriter(TimeSpan pace) => WriterClient.Start([.. _nodes.Select(n => n.ConnectionString)], pace);
+    public WriterClient StartWriter(TimeSpan pace) =>
+        WriterClient.Start([.. _nodes.Select(n => n.ConnectionString)], pace);
 
     /// <summary>A client that writes through HAProxy's write port.</summary>
     public WriterClient StartWriterThroughHaProxy(TimeSpan pace) =>
@@ -262,14 +290,11 @@ public sealed class TestCluster : IAsyncDisposable
     public static Task WaitForCyclesAsync(AgentProcess node, int count, TimeSpan within)
     {
         var looks = new HashSet<long>();
-        return Eventually.HoldsAsync(
-            $"{node.Name} has looked at the store {count} times",
-            within,
-            async () =>
-            {
-                looks.Add((long?)(await node.Rest.StatusAsync())?["dcs_last_seen"] ?? looks.FirstOrDefault());
-                return looks.Count > count; // the first one was before
-            });
+        return Eventually.HoldsAsync($"{node.Name} has looked at the store {count} times", within, async () =>
+        {
+            looks.Add((long?)(await node.Rest.StatusAsync())?["dcs_last_seen"] ?? looks.FirstOrDefault());
+            return looks.Count > count; // the first one was before
+        });
     }
 
     /// <summary>
@@ -295,12 +320,19 @@ public sealed class TestCluster : IAsyncDisposable
     {
         var witness = Witness ?? throw new InvalidOperationException("This cluster was started without a witness.");
         await witness.StopAsync();
-        return witness.Writes.Count > 0 ? witness.Violations() : ["The witness never wrote anywhere: it proves nothing."];
+        return witness.Writes.Count > 0
+            ? witness.Violations()
+            : ["The witness never wrote anywhere: it proves nothing."];
     }
 
     /// <summary>The last lines of every agent's log, for the message of a failed test.</summary>
-    public string Report(int lines = 25) => string.Join('\n', _nodes.Select(n =>
-        string.Create(CultureInfo.InvariantCulture, $"--- {n.Name} ({n.Condition})\n{n.LastLog(lines)}")));
+    public string Report(int lines = 25) =>
+        string.Join(
+            '\n',
+            _nodes.Select(n =>
+                string.Create(CultureInfo.InvariantCulture, $"--- {n.Name} ({n.Condition})\n{n.LastLog(lines)}")
+            )
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -367,6 +399,7 @@ public sealed class TestCluster : IAsyncDisposable
             _options.Password is { } password ? configuration with { SuperuserPassword = password } : configuration,
             folder,
             _options.CanBeHeld,
-            _options.AgentProgram);
+            _options.AgentProgram
+        );
     }
 }

@@ -35,18 +35,36 @@ public sealed class WriterClient : IAsyncDisposable
     /// <summary>Why the last attempt failed; empty when none did yet.</summary>
     public string LastFailure
     {
-        get { lock (_gate) { return _lastFailure; } }
+        get
+        {
+            lock (_gate)
+            {
+                return _lastFailure;
+            }
+        }
     }
 
     /// <summary>The first failure after the first acknowledged row; empty when the client noticed nothing.</summary>
     public string Disturbance
     {
-        get { lock (_gate) { return _disturbance; } }
+        get
+        {
+            lock (_gate)
+            {
+                return _disturbance;
+            }
+        }
     }
 
     public IReadOnlyList<AcknowledgedRow> Acknowledged
     {
-        get { lock (_gate) { return [.. _rows]; } }
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _rows];
+            }
+        }
     }
 
     /// <summary>Waits until a row is acknowledged that was sent after this call.</summary>
@@ -56,7 +74,14 @@ public sealed class WriterClient : IAsyncDisposable
         return await Eventually.YieldsAsync(
             $"a row sent from now on is acknowledged (last failure: {LastFailure})",
             within,
-            () => { lock (_gate) { return Task.FromResult(_rows.Count > 0 && _rows[^1].SentAt > now ? _rows[^1] : null); } });
+            () =>
+            {
+                lock (_gate)
+                {
+                    return Task.FromResult(_rows.Count > 0 && _rows[^1].SentAt > now ? _rows[^1] : null);
+                }
+            }
+        );
     }
 
     /// <summary>Waits until <paramref name="count"/> more rows are acknowledged.</summary>
@@ -73,7 +98,12 @@ public sealed class WriterClient : IAsyncDisposable
         AcknowledgedRow? before = null;
         foreach (var row in Acknowledged)
         {
-            if (before is not null && row.At > since && Clock.GetElapsedTime(before.At, row.At) is var gap && gap > longest.Length)
+            if (
+                before is not null
+                && row.At > since
+                && Clock.GetElapsedTime(before.At, row.At) is var gap
+                && gap > longest.Length
+            )
             {
                 longest = new Interruption(before.At, gap);
             }
@@ -104,7 +134,10 @@ public sealed class WriterClient : IAsyncDisposable
 
         var acknowledged = Acknowledged;
         return new Ledger(
-            acknowledged.Count, present.Count, [.. acknowledged.Where(r => !present.Contains(r.Id)).Select(r => r.Id)]);
+            acknowledged.Count,
+            present.Count,
+            [.. acknowledged.Where(r => !present.Contains(r.Id)).Select(r => r.Id)]
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -212,6 +245,9 @@ public sealed record Interruption(long Start, TimeSpan Length);
 /// <param name="Lost">Acknowledged rows that are not there.</param>
 public sealed record Ledger(int Acknowledged, int Present, IReadOnlyList<long> Lost)
 {
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture, $"{Acknowledged} rows acknowledged, {Present} present, {Lost.Count} lost");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Acknowledged} rows acknowledged, {Present} present, {Lost.Count} lost"
+        );
 }

@@ -21,9 +21,7 @@ public sealed class WriterWitness : IAsyncDisposable
     private readonly List<WitnessedWrite> _writes = [];
     private Task _work = Task.CompletedTask;
 
-    private WriterWitness()
-    {
-    }
+    private WriterWitness() { }
 
     public const string CreateTable = "CREATE TABLE witness (at timestamptz NOT NULL DEFAULT clock_timestamp())";
 
@@ -37,7 +35,13 @@ public sealed class WriterWitness : IAsyncDisposable
     /// <summary>All acknowledged writes, in the order of acknowledgement.</summary>
     public IReadOnlyList<WitnessedWrite> Writes
     {
-        get { lock (_gate) { return [.. _writes.OrderBy(w => w.AcknowledgedAt)]; } }
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _writes.OrderBy(w => w.AcknowledgedAt)];
+            }
+        }
     }
 
     /// <summary>Every proof of a second writer, as sentences; empty when there was none.</summary>
@@ -59,7 +63,9 @@ public sealed class WriterWitness : IAsyncDisposable
             if (newest is not null && write.Timeline < newest.Timeline && write.SentAt > newest.AcknowledgedAt)
             {
                 var late = Clock.GetElapsedTime(newest.AcknowledgedAt, write.SentAt).TotalMilliseconds;
-                found.Add($"{write.Node} wrote on timeline {write.Timeline}, {late:0} ms after {newest.Node} had on {newest.Timeline}");
+                found.Add(
+                    $"{write.Node} wrote on timeline {write.Timeline}, {late:0} ms after {newest.Node} had on {newest.Timeline}"
+                );
             }
 
             newest = newest is null || write.Timeline > newest.Timeline ? write : newest;
@@ -76,7 +82,8 @@ public sealed class WriterWitness : IAsyncDisposable
     /// </remarks>
     public static TimeSpan TimeWithTwoWriters(IReadOnlyList<WitnessedWrite> writes)
     {
-        var edges = writes.GroupBy(write => write.Node)
+        var edges = writes
+            .GroupBy(write => write.Node)
             .SelectMany(node => node.Zip(node.Skip(1), (a, b) => (From: a.AcknowledgedAt, To: b.AcknowledgedAt)))
             .Where(period => Clock.GetElapsedTime(period.From, period.To) <= TimeSpan.FromSeconds(1))
             .SelectMany(period => new[] { (At: period.From, Change: 1), (At: period.To, Change: -1) })
@@ -145,7 +152,8 @@ public sealed class WriterWitness : IAsyncDisposable
                 _writes.Add(write);
             }
         }
-        catch (PostgresException e) when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
+        catch (PostgresException e)
+            when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
             // A replica, which is what most nodes should be.
         }

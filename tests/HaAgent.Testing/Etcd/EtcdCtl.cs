@@ -14,7 +14,8 @@ public static class EtcdCtl
             InstalledPrograms.EtcdCtl,
             ["--endpoints", endpoints, .. arguments],
             TimeSpan.FromSeconds(60),
-            environment: new Dictionary<string, string?> { ["ETCDCTL_API"] = "3" });
+            environment: new Dictionary<string, string?> { ["ETCDCTL_API"] = "3" }
+        );
         return result.OrThrow().Out;
     }
 }

@@ -12,13 +12,20 @@ internal sealed class EtcdGateway : IDisposable
 
     private const string Role = "agents";
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(3) };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false })
+    {
+        Timeout = TimeSpan.FromSeconds(3),
+    };
 
     private bool _wantsLogin;
 
     /// <summary>Keys and values, read linearizably.</summary>
     /// <param name="end">The first key that does not belong to them; null: this one key.</param>
-    public async Task<IReadOnlyList<KeyValuePair<string, StoredValue>>> RangeAsync(EtcdServer member, string key, string? end = null)
+    public async Task<IReadOnlyList<KeyValuePair<string, StoredValue>>> RangeAsync(
+        EtcdServer member,
+        string key,
+        string? end = null
+    )
     {
         var request = new JsonObject { ["key"] = Base64(key) };
         if (end is not null)
@@ -56,7 +63,12 @@ internal sealed class EtcdGateway : IDisposable
     /// <summary>From now on etcd lets in only who has a password. This user may do everything below <c>/service/</c>.</summary>
     public async Task RequireLoginAsync(EtcdServer member, string user, string password)
     {
-        var everything = new JsonObject { ["key"] = Base64("/service/"), ["range_end"] = Base64("/service0"), ["permType"] = "READWRITE" };
+        var everything = new JsonObject
+        {
+            ["key"] = Base64("/service/"),
+            ["range_end"] = Base64("/service0"),
+            ["permType"] = "READWRITE",
+        };
         (string Path, JsonObject Request)[] steps =
         [
             ("user/add", new() { ["name"] = Administrator, ["password"] = AdministratorPassword }),
@@ -91,9 +103,16 @@ internal sealed class EtcdGateway : IDisposable
     public void Dispose() => _http.Dispose();
 
     /// <remarks>The gateway's JSON leaves out what is empty, and writes 64-bit numbers as text.</remarks>
-    private static KeyValuePair<string, StoredValue> Stored(JsonObject kv) => new(
-        Plain(kv, "key"),
-        new StoredValue(Plain(kv, "value"), Number(kv, "create_revision"), Number(kv, "mod_revision"), Number(kv, "lease")));
+    private static KeyValuePair<string, StoredValue> Stored(JsonObject kv) =>
+        new(
+            Plain(kv, "key"),
+            new StoredValue(
+                Plain(kv, "value"),
+                Number(kv, "create_revision"),
+                Number(kv, "mod_revision"),
+                Number(kv, "lease")
+            )
+        );
 
     private static string Plain(JsonObject document, string field) =>
         Encoding.UTF8.GetString(Convert.FromBase64String((string?)document[field] ?? ""));

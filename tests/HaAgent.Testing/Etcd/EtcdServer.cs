@@ -27,19 +27,32 @@ public sealed class EtcdServer : IAsyncDisposable
         var election = (int)setup.ElectionTimeout.TotalMilliseconds;
         _arguments =
         [
-            "--name", name,
-            "--data-dir", Path.Combine(folder, "data"),
-            "--listen-client-urls", ClientUrl,
-            "--advertise-client-urls", ClientUrl,
-            "--listen-peer-urls", peerUrl,
-            "--initial-advertise-peer-urls", peerUrl,
-            "--initial-cluster", peers,
-            "--initial-cluster-token", peers, // members of another test's cluster are strangers
-            "--listen-metrics-urls", _metrics,
-            "--heartbeat-interval", Text(election / 10),
-            "--election-timeout", Text(election),
-            "--logger", "zap",
-            "--log-level", "warn",
+            "--name",
+            name,
+            "--data-dir",
+            Path.Combine(folder, "data"),
+            "--listen-client-urls",
+            ClientUrl,
+            "--advertise-client-urls",
+            ClientUrl,
+            "--listen-peer-urls",
+            peerUrl,
+            "--initial-advertise-peer-urls",
+            peerUrl,
+            "--initial-cluster",
+            peers,
+            "--initial-cluster-token",
+            peers, // members of another test's cluster are strangers
+            "--listen-metrics-urls",
+            _metrics,
+            "--heartbeat-interval",
+            Text(election / 10),
+            "--election-timeout",
+            Text(election),
+            "--logger",
+            "zap",
+            "--log-level",
+            "warn",
         ];
         if (setup.AnswersV2)
         {
@@ -54,10 +67,13 @@ public sealed class EtcdServer : IAsyncDisposable
         if (setup.Certificates is { } certificates)
         {
             _arguments.AddRange([
-                "--cert-file", certificates.ServerCertificate,
-                "--key-file", certificates.ServerKey,
+                "--cert-file",
+                certificates.ServerCertificate,
+                "--key-file",
+                certificates.ServerKey,
                 "--client-cert-auth",
-                "--trusted-ca-file", certificates.Authority,
+                "--trusted-ca-file",
+                certificates.Authority,
             ]);
         }
     }
@@ -89,14 +105,18 @@ public sealed class EtcdServer : IAsyncDisposable
     {
         IsFrozen = false;
         _process = ChildProcess.Start(
-            new ChildProcessSpec(InstalledPrograms.Etcd, _arguments) { LogFile = LogFile, WorkingFolder = _folder });
+            new ChildProcessSpec(InstalledPrograms.Etcd, _arguments) { LogFile = LogFile, WorkingFolder = _folder }
+        );
     }
 
     /// <summary>Until it says that the cluster has a leader and takes writes.</summary>
     /// <exception cref="InvalidOperationException">It has ended; the message has its last output.</exception>
     public async Task WaitUntilHealthyAsync()
     {
-        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(5) };
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
+        {
+            Timeout = TimeSpan.FromSeconds(5),
+        };
         await Eventually.HoldsAsync(
             $"etcd member {Name} has a leader and takes writes (log: {LogFile})",
             Patience,
@@ -109,7 +129,8 @@ public sealed class EtcdServer : IAsyncDisposable
 
                 using var answer = await http.GetAsync(new Uri(_metrics + "/health"));
                 return answer.IsSuccessStatusCode;
-            });
+            }
+        );
     }
 
     /// <summary>Its own figures in the text format of Prometheus. Reading them is no call that they count.</summary>
@@ -150,7 +171,8 @@ public sealed class EtcdServer : IAsyncDisposable
             File.Exists(etcdutl) ? etcdutl : InstalledPrograms.EtcdCtl,
             ["snapshot", "restore", snapshotFile, "--data-dir", restored, .. options],
             Patience,
-            unprivileged: true);
+            unprivileged: true
+        );
         result.OrThrow();
         await WipeAsync();
         Directory.Move(restored, data);
@@ -179,9 +201,10 @@ public sealed class EtcdServer : IAsyncDisposable
         Array.ForEach(_ports, Ports.Release);
     }
 
-    private ChildProcess Running => _process is { HasExited: false } process
-        ? process
-        : throw new InvalidOperationException($"etcd member {Name} does not run.");
+    private ChildProcess Running =>
+        _process is { HasExited: false } process
+            ? process
+            : throw new InvalidOperationException($"etcd member {Name} does not run.");
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

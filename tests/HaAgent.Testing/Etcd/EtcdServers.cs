@@ -113,7 +113,8 @@ public sealed class EtcdServers : IAsyncDisposable
     public Task<long> RevisionAsync() => _gateway.RevisionAsync(Answering());
 
     /// <summary>From now on etcd lets in only who has a password. This user may do everything below <c>/service/</c>.</summary>
-    public Task RequireLoginAsync(string user, string password) => _gateway.RequireLoginAsync(Answering(), user, password);
+    public Task RequireLoginAsync(string user, string password) =>
+        _gateway.RequireLoginAsync(Answering(), user, password);
 
     /// <summary>Another user, who may do nothing yet.</summary>
     public Task AddUserAsync(string user, string password) => _gateway.AddUserAsync(Answering(), user, password);
@@ -122,7 +123,8 @@ public sealed class EtcdServers : IAsyncDisposable
     public Task GrantAsync(string user) => _gateway.GrantAsync(Answering(), user);
 
     /// <summary>What was given out under the old password is void at once.</summary>
-    public Task ChangePasswordAsync(string user, string password) => _gateway.ChangePasswordAsync(Answering(), user, password);
+    public Task ChangePasswordAsync(string user, string password) =>
+        _gateway.ChangePasswordAsync(Answering(), user, password);
 
     /// <summary>How long the lease of a value still runs, in whole seconds as the store tells it; negative when it has ended.</summary>
     public Task<TimeSpan> LeaseLeftAsync(StoredValue value) => _gateway.LeaseLeftAsync(Answering(), value.Lease);
@@ -134,16 +136,13 @@ public sealed class EtcdServers : IAsyncDisposable
     public async Task WaitForRenewalAsync(StoredValue value, TimeSpan within)
     {
         var least = TimeSpan.MaxValue;
-        await Eventually.HoldsAsync(
-            $"the lease of '{value.Value}' is renewed",
-            within,
-            async () =>
-            {
-                var left = await LeaseLeftAsync(value);
-                var renewed = left > least;
-                least = left < least ? left : least;
-                return renewed;
-            });
+        await Eventually.HoldsAsync($"the lease of '{value.Value}' is renewed", within, async () =>
+        {
+            var left = await LeaseLeftAsync(value);
+            var renewed = left > least;
+            least = left < least ? left : least;
+            return renewed;
+        });
     }
 
     public async ValueTask DisposeAsync()
@@ -158,16 +157,27 @@ public sealed class EtcdServers : IAsyncDisposable
     }
 
     private EtcdServer Answering() =>
-        Members.FirstOrDefault(member => member.Answers) ?? throw new InvalidOperationException("No etcd member answers.");
+        Members.FirstOrDefault(member => member.Answers)
+        ?? throw new InvalidOperationException("No etcd member answers.");
 
     private static EtcdServers Create(EtcdSetup setup, string folder, TempFolder? ownFolder)
     {
         var names = Enumerable.Range(0, setup.Members).Select(i => $"etcd{i}").ToArray();
-        var ports = names.Select((_, i) => new EtcdPorts(Ports.Lease(i == 0 ? setup.FirstPort : null), Ports.Lease(), Ports.Lease())).ToArray();
-        var peers = string.Join(',', names.Zip(ports, (name, port) => $"{name}={Url("http", setup.Address, port.Peer)}"));
+        var ports = names
+            .Select((_, i) => new EtcdPorts(Ports.Lease(i == 0 ? setup.FirstPort : null), Ports.Lease(), Ports.Lease()))
+            .ToArray();
+        var peers = string.Join(
+            ',',
+            names.Zip(ports, (name, port) => $"{name}={Url("http", setup.Address, port.Peer)}")
+        );
         return new(
-            [.. names.Zip(ports, (name, port) => new EtcdServer(setup, name, TempFolder.CreateIn(folder, name), port, peers))],
-            ownFolder);
+            [
+                .. names.Zip(ports, (name, port) =>
+                    new EtcdServer(setup, name, TempFolder.CreateIn(folder, name), port, peers)
+                ),
+            ],
+            ownFolder
+        );
     }
 
     internal static string Url(string scheme, string address, int port) =>

@@ -42,31 +42,50 @@ public sealed class TestCertificates
         using var authorityKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var authorityRequest = new CertificateRequest("CN=test authority", authorityKey, HashAlgorithmName.SHA256);
         authorityRequest.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        authorityRequest.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
-        authorityRequest.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(authorityRequest.PublicKey, false));
+        authorityRequest.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true)
+        );
+        authorityRequest.CertificateExtensions.Add(
+            new X509SubjectKeyIdentifierExtension(authorityRequest.PublicKey, false)
+        );
         using var authority = authorityRequest.CreateSelfSigned(notBefore, notAfter);
         File.WriteAllText(files.Authority, authority.ExportCertificatePem());
         Issue(authority, "CN=etcd", ServerUsage, files.ServerCertificate, files.ServerKey);
         Issue(authority, "CN=haagent", ClientUsage, files.ClientCertificate, files.ClientKey);
         File.WriteAllText(
-            files.ClientCertificateWithKey, File.ReadAllText(files.ClientCertificate) + "\n" + File.ReadAllText(files.ClientKey));
+            files.ClientCertificateWithKey,
+            File.ReadAllText(files.ClientCertificate) + "\n" + File.ReadAllText(files.ClientKey)
+        );
         return files;
     }
 
     /// <summary>Shows the client's certificate, and trusts this authority alone.</summary>
     public SslClientAuthenticationOptions ForClient()
     {
-        var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
         trust.CustomTrustStore.ImportFromPemFile(Authority);
         return new()
         {
             ClientCertificateContext = SslStreamCertificateContext.Create(
-                X509Certificate2.CreateFromPemFile(ClientCertificate, ClientKey), null, offline: true),
+                X509Certificate2.CreateFromPemFile(ClientCertificate, ClientKey),
+                null,
+                offline: true
+            ),
             CertificateChainPolicy = trust,
         };
     }
 
-    private static void Issue(X509Certificate2 authority, string subject, string usage, string certificateFile, string keyFile)
+    private static void Issue(
+        X509Certificate2 authority,
+        string subject,
+        string usage,
+        string certificateFile,
+        string keyFile
+    )
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
@@ -85,7 +104,12 @@ public sealed class TestCertificates
         names.AddIpAddress(IPAddress.Loopback);
         names.AddIpAddress(IPAddress.IPv6Loopback);
         request.CertificateExtensions.Add(names.Build());
-        using var certificate = request.Create(authority, authority.NotBefore, authority.NotAfter, RandomNumberGenerator.GetBytes(8));
+        using var certificate = request.Create(
+            authority,
+            authority.NotBefore,
+            authority.NotAfter,
+            RandomNumberGenerator.GetBytes(8)
+        );
         File.WriteAllText(certificateFile, certificate.ExportCertificatePem());
         File.WriteAllText(keyFile, key.ExportPkcs8PrivateKeyPem());
         File.SetUnixFileMode(keyFile, UnixFileMode.UserRead | UnixFileMode.UserWrite);

@@ -21,7 +21,9 @@ public static partial class PostgresInstallation
         Environment.GetEnvironmentVariable("HAAGENT_TEST_PG_BIN")
         ?? FindNewest(DebianRoot)
         ?? throw new MissingPackageException(
-            $"A PostgreSQL server of version {OldestSupported} to {NewestSupported}", "postgresql");
+            $"A PostgreSQL server of version {OldestSupported} to {NewestSupported}",
+            "postgresql"
+        );
 
     /// <summary>Whether it comes from a Debian package, and therefore with <c>pg_createcluster</c>.</summary>
     public static bool IsDebians => BinDirectory.StartsWith(DebianRoot + "/", StringComparison.Ordinal);
@@ -30,10 +32,11 @@ public static partial class PostgresInstallation
 
     /// <summary>Returns <c>root/MAJOR/bin</c> for the newest supported version that has a server, or null.</summary>
     /// <remarks>A client package creates the same directory, so the directory alone proves nothing.</remarks>
-    public static string? FindNewest(string root) => Enumerable
-        .Range(OldestSupported, NewestSupported - OldestSupported + 1)
-        .Select(major => Path.Join(root, $"{major}", "bin"))
-        .LastOrDefault(directory => File.Exists(Path.Join(directory, "postgres")));
+    public static string? FindNewest(string root) =>
+        Enumerable
+            .Range(OldestSupported, NewestSupported - OldestSupported + 1)
+            .Select(major => Path.Join(root, $"{major}", "bin"))
+            .LastOrDefault(directory => File.Exists(Path.Join(directory, "postgres")));
 
     private static int ReadMajorVersion()
     {

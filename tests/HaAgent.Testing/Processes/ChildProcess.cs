@@ -53,7 +53,9 @@ public sealed class ChildProcess : IAsyncDisposable
         // The shell only opens the log file and is replaced by exec, as are setsid, nsenter and setpriv: the pid is the server's own.
         // A file, not a pipe: the server must neither block nor die when the test run does.
         var start = new ProcessStartInfo(
-            "/bin/sh", ["-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", spec.OutputPipe ?? spec.LogFile, "setsid"])
+            "/bin/sh",
+            ["-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", spec.OutputPipe ?? spec.LogFile, "setsid"]
+        )
         {
             UseShellExecute = false,
             WorkingDirectory = spec.WorkingFolder ?? "/",
@@ -75,7 +77,8 @@ public sealed class ChildProcess : IAsyncDisposable
             start.Environment[name] = value;
         }
 
-        var process = Process.Start(start) ?? throw new InvalidOperationException($"{spec.Program} could not be started.");
+        var process = Process.Start(start)
+            ?? throw new InvalidOperationException($"{spec.Program} could not be started.");
         return new ChildProcess(process, spec);
     }
 
@@ -114,7 +117,8 @@ public sealed class ChildProcess : IAsyncDisposable
         catch (OperationCanceledException)
         {
             throw new TimeoutException(
-                $"{Spec.Program} (process {Pid}) still runs after {within.TotalSeconds:0.#} s.\n{LastOutput()}");
+                $"{Spec.Program} (process {Pid}) still runs after {within.TotalSeconds:0.#} s.\n{LastOutput()}"
+            );
         }
     }
 

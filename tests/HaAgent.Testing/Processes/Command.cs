@@ -8,9 +8,8 @@ public sealed record CommandResult(int ExitCode, string Out, string Err, TimeSpa
 {
     /// <summary>This result, if the exit code is zero.</summary>
     /// <exception cref="InvalidOperationException">It is not; the message has the output.</exception>
-    public CommandResult OrThrow() => ExitCode == 0
-        ? this
-        : throw new InvalidOperationException($"Exit code {ExitCode}.\n{Out}\n{Err}");
+    public CommandResult OrThrow() =>
+        ExitCode == 0 ? this : throw new InvalidOperationException($"Exit code {ExitCode}.\n{Out}\n{Err}");
 }
 
 /// <summary>A command that is run to its end.</summary>
@@ -24,7 +23,8 @@ public static class Command
         TimeSpan within,
         string input = "",
         IReadOnlyDictionary<string, string?>? environment = null,
-        bool unprivileged = false)
+        bool unprivileged = false
+    )
     {
         string[] words = [.. unprivileged ? ServiceUser.CommandPrefix : [], program, .. arguments];
         var start = new ProcessStartInfo(words[0], words[1..])
@@ -42,7 +42,8 @@ public static class Command
 
         var began = TimeProvider.System.GetTimestamp();
         using var deadline = new CancellationTokenSource(within);
-        using var process = Process.Start(start) ?? throw new InvalidOperationException($"{program} could not be started.");
+        using var process = Process.Start(start)
+            ?? throw new InvalidOperationException($"{program} could not be started.");
         try
         {
             var output = process.StandardOutput.ReadToEndAsync(deadline.Token);

@@ -19,7 +19,11 @@ public sealed class Conversation : IAsyncDisposable
         _errors = process.StandardError.ReadToEndAsync();
     }
 
-    public static Conversation Start(string program, IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string?> environment)
+    public static Conversation Start(
+        string program,
+        IReadOnlyList<string> arguments,
+        IReadOnlyDictionary<string, string?> environment
+    )
     {
         // Background jobs of a script ignore SIGINT, and what they start inherits that.
         var start = new ProcessStartInfo("env", ["--default-signal=INT", program, .. arguments])
@@ -41,11 +45,19 @@ public sealed class Conversation : IAsyncDisposable
     /// <summary>Standard output so far.</summary>
     public string Heard
     {
-        get { lock (_heard) { return _heard.ToString(); } }
+        get
+        {
+            lock (_heard)
+            {
+                return _heard.ToString();
+            }
+        }
     }
 
     public Task HearsAsync(string text, TimeSpan within) =>
-        Eventually.HoldsAsync($"it says '{text}' (so far: {Heard})", within, () => Heard.Contains(text, StringComparison.Ordinal));
+        Eventually.HoldsAsync($"it says '{text}' (so far: {Heard})", within, () =>
+            Heard.Contains(text, StringComparison.Ordinal)
+        );
 
     public async Task SayAsync(string line)
     {
@@ -62,8 +74,7 @@ public sealed class Conversation : IAsyncDisposable
     {
         await _process.WaitForExitAsync().WaitAsync(within);
         await _listening;
-        return new CommandResult(
-            _process.ExitCode, Heard, await _errors, TimeProvider.System.GetElapsedTime(_began));
+        return new CommandResult(_process.ExitCode, Heard, await _errors, TimeProvider.System.GetElapsedTime(_began));
     }
 
     public async ValueTask DisposeAsync()

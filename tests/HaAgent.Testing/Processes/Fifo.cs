@@ -70,13 +70,9 @@ public sealed partial class Fifo : IDisposable
     {
         var block = new byte[4096]; // what the kernel writes in one piece or not at all
         block.AsSpan().Fill((byte)'\n');
-        while (TryWrite(block))
-        {
-        }
+        while (TryWrite(block)) { }
 
-        while (TryWrite("\n"u8))
-        {
-        }
+        while (TryWrite("\n"u8)) { }
     }
 
     public void Dispose()

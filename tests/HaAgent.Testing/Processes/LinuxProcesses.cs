@@ -24,7 +24,8 @@ public static partial class LinuxProcesses
         return Marshal.GetLastPInvokeError() == NoSuchProcess
             ? false
             : throw new InvalidOperationException(
-                $"Signal {signal} to process {pid}: {Marshal.GetLastPInvokeErrorMessage()}");
+                $"Signal {signal} to process {pid}: {Marshal.GetLastPInvokeErrorMessage()}"
+            );
     }
 
     /// <summary>Whether the process exists and is more than a zombie that waits to be collected.</summary>
@@ -45,8 +46,10 @@ public static partial class LinuxProcesses
     {
         foreach (var folder in Directory.EnumerateDirectories("/proc"))
         {
-            if (int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
-                && Read(pid) is { State: not ('Z' or 'X') } process)
+            if (
+                int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+                && Read(pid) is { State: not ('Z' or 'X') } process
+            )
             {
                 yield return process;
             }
@@ -73,7 +76,8 @@ public static partial class LinuxProcesses
         }
 
         throw new InvalidOperationException(
-            $"Still alive after being killed: {string.Join(", ", find().Select(p => $"{p.Pid} {p.Title}"))}");
+            $"Still alive after being killed: {string.Join(", ", find().Select(p => $"{p.Pid} {p.Title}"))}"
+        );
     }
 
     /// <summary>The facts of one process; null when it does not exist.</summary>
@@ -98,7 +102,8 @@ public static partial class LinuxProcesses
             fields[0][0],
             int.Parse(fields[1], CultureInfo.InvariantCulture),
             int.Parse(fields[3], CultureInfo.InvariantCulture),
-            commandLine.TrimEnd('\0').Split('\0'));
+            commandLine.TrimEnd('\0').Split('\0')
+        );
     }
 
     private static string WorkingFolder(int pid)

@@ -37,11 +37,12 @@ public sealed class NotifySocket : IAsyncDisposable
     public string Path { get; }
 
     /// <summary>What systemd sets for a service with <c>Type=notify</c> and <c>WatchdogSec=</c>.</summary>
-    public IReadOnlyDictionary<string, string?> Environment(TimeSpan watchdog) => new Dictionary<string, string?>
-    {
-        ["NOTIFY_SOCKET"] = Path,
-        ["WATCHDOG_USEC"] = watchdog.TotalMicroseconds.ToString("0", CultureInfo.InvariantCulture),
-    };
+    public IReadOnlyDictionary<string, string?> Environment(TimeSpan watchdog) =>
+        new Dictionary<string, string?>
+        {
+            ["NOTIFY_SOCKET"] = Path,
+            ["WATCHDOG_USEC"] = watchdog.TotalMicroseconds.ToString("0", CultureInfo.InvariantCulture),
+        };
 
     /// <summary>Everything told so far.</summary>
     public IReadOnlyList<Notification> Taken
@@ -60,8 +61,9 @@ public sealed class NotifySocket : IAsyncDisposable
 
     /// <summary>Waits for the first one from <paramref name="mark"/> on that fits.</summary>
     public Task<Notification> NextAsync(string what, int mark, TimeSpan within, Func<Notification, bool> fits) =>
-        Eventually.YieldsAsync(
-            $"the agent tells {what}", within, () => Task.FromResult(Taken.Skip(mark).FirstOrDefault(fits)));
+        Eventually.YieldsAsync($"the agent tells {what}", within, () =>
+            Task.FromResult(Taken.Skip(mark).FirstOrDefault(fits))
+        );
 
     /// <summary>CLOCK_MONOTONIC now, in microseconds.</summary>
     /// <remarks>.NET's timestamps are of this clock on Linux, in nanoseconds.</remarks>

@@ -13,17 +13,19 @@ public static partial class ServiceUser
 {
     private const int PrSetDumpable = 4;
 
-    private static readonly Lazy<Account> AccountForRoot = new(() => ReadAccount("postgres") ?? ReadAccount("nobody")
-        ?? throw new InvalidOperationException("Neither the user postgres nor the user nobody exists."));
+    private static readonly Lazy<Account> AccountForRoot = new(() =>
+        ReadAccount("postgres")
+        ?? ReadAccount("nobody")
+        ?? throw new InvalidOperationException("Neither the user postgres nor the user nobody exists.")
+    );
 
     public static bool IsRoot => geteuid() == 0;
 
     public static string Name => IsRoot ? AccountForRoot.Value.Name : Environment.UserName;
 
     /// <summary>The arguments to put before a command so that it runs as this user. Empty unless under root.</summary>
-    public static IReadOnlyList<string> CommandPrefix => IsRoot
-        ? ["setpriv", $"--reuid={Name}", $"--regid={AccountForRoot.Value.Gid}", "--init-groups", "--"]
-        : [];
+    public static IReadOnlyList<string> CommandPrefix =>
+        IsRoot ? ["setpriv", $"--reuid={Name}", $"--regid={AccountForRoot.Value.Gid}", "--init-groups", "--"] : [];
 
     /// <summary>Makes this user the owner of a file or directory.</summary>
     public static void Own(string path)
@@ -62,11 +64,12 @@ public static partial class ServiceUser
     /// <summary>Restores root's privileges after <see cref="Become"/>.</summary>
     public static void Revert() => Check(setresuid(0, 0, 0), "setresuid");
 
-    private static Account? ReadAccount(string name) => File.ReadLines("/etc/passwd")
-        .Select(line => line.Split(':'))
-        .Where(fields => fields[0] == name)
-        .Select(fields => new Account(name, ParseId(fields[2]), ParseId(fields[3]), Home: fields[5]))
-        .FirstOrDefault();
+    private static Account? ReadAccount(string name) =>
+        File.ReadLines("/etc/passwd")
+            .Select(line => line.Split(':'))
+            .Where(fields => fields[0] == name)
+            .Select(fields => new Account(name, ParseId(fields[2]), ParseId(fields[3]), Home: fields[5]))
+            .FirstOrDefault();
 
     private static uint ParseId(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
 

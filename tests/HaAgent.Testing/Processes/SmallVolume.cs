@@ -30,9 +30,7 @@ public sealed class SmallVolume : IDisposable
         for (var size = 1 << 20; size > 0; size /= 2)
         {
             var block = new byte[size];
-            while (Fits(file, block))
-            {
-            }
+            while (Fits(file, block)) { }
         }
     }
 
@@ -79,5 +77,8 @@ public sealed class SmallVolume : IDisposable
 
     private static Task<CommandResult> MountOnAsync(string folder, int mebibytes) =>
         Command.RunAsync(
-            InstalledPrograms.Mount, ["-t", "tmpfs", "-o", $"size={mebibytes}m", "haagent-test", folder], Soon);
+            InstalledPrograms.Mount,
+            ["-t", "tmpfs", "-o", $"size={mebibytes}m", "haagent-test", folder],
+            Soon
+        );
 }

@@ -50,7 +50,8 @@ public sealed class TestNetwork : IAsyncDisposable
     }
 
     /// <summary>Nothing reaches the store or the other hosts from this one any more. Who writes from outside still gets through.</summary>
-    public Task CutAsync(string name) => CutAsync(name, [StoreAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
+    public Task CutAsync(string name) =>
+        CutAsync(name, [StoreAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
 
     /// <summary>As <see cref="CutAsync(string)"/>, from the store alone.</summary>
     public Task CutFromStoreAsync(string name) => CutAsync(name, [StoreAddress]);
@@ -78,7 +79,10 @@ public sealed class TestNetwork : IAsyncDisposable
         {
             var network = new TestNetwork(number);
             var made = await Command.RunAsync(
-                InstalledPrograms.Ip, ["link", "add", network.Bridge, "type", "bridge"], Soon);
+                InstalledPrograms.Ip,
+                ["link", "add", network.Bridge, "type", "bridge"],
+                Soon
+            );
             if (made.ExitCode == 0)
             {
                 await IpAsync("address", "add", network.Address(1) + "/24", "dev", network.Bridge);
@@ -132,7 +136,19 @@ public sealed class TestNetwork : IAsyncDisposable
     {
         foreach (var address in addresses)
         {
-            await IpAsync("-n", this[name].Namespace, "neigh", "replace", address, "lladdr", NobodysHardware, "dev", "eth0", "nud", "permanent");
+            await IpAsync(
+                "-n",
+                this[name].Namespace,
+                "neigh",
+                "replace",
+                address,
+                "lladdr",
+                NobodysHardware,
+                "dev",
+                "eth0",
+                "nud",
+                "permanent"
+            );
         }
     }
 

@@ -38,13 +38,25 @@ internal sealed class RunningApi : IAsyncDisposable
     public System.Net.IPAddress? Source { get; set; }
 
     public static RestApiOptions Options =>
-        new() { ListenHost = "127.0.0.1", ListenPort = 0, ConnectAddress = "127.0.0.1:0" };
+        new()
+        {
+            ListenHost = "127.0.0.1",
+            ListenPort = 0,
+            ConnectAddress = "127.0.0.1:0",
+        };
 
     /// <param name="clock">What the API waits by; null: the system's.</param>
     /// <param name="clientTimeout">How long a client may stall; null for the default.</param>
     public static async Task<RunningApi> StartAsync(
-        NodeStatus? status = null, RestApiOptions? options = null, ILoggerFactory? logs = null, int queued = 0, int lost = 0,
-        TimeProvider? clock = null, TimeSpan? clientTimeout = null, IParameterCatalog? catalog = null)
+        NodeStatus? status = null,
+        RestApiOptions? options = null,
+        ILoggerFactory? logs = null,
+        int queued = 0,
+        int lost = 0,
+        TimeProvider? clock = null,
+        TimeSpan? clientTimeout = null,
+        IParameterCatalog? catalog = null
+    )
     {
         var board = new StatusBoard();
         if (status is not null)
@@ -56,7 +68,17 @@ internal sealed class RunningApi : IAsyncDisposable
         var server = new ServerThatAnswers(Clock);
         var mailbox = new Mailbox(Clock);
         var inputs = new RestInputs(
-            Nodes.Self, "demo", board, store, server, mailbox, clock ?? Clock, logs ?? NullLoggerFactory.Instance, () => queued, () => lost)
+            Nodes.Self,
+            "demo",
+            board,
+            store,
+            server,
+            mailbox,
+            clock ?? Clock,
+            logs ?? NullLoggerFactory.Instance,
+            () => queued,
+            () => lost
+        )
         {
             ClientTimeout = clientTimeout ?? HttpListener.DefaultClientTimeout,
             Catalog = () => catalog,
@@ -70,7 +92,12 @@ internal sealed class RunningApi : IAsyncDisposable
     /// <summary>The request that was left for the loop first.</summary>
     public async Task<Ticket> TicketAsync()
     {
-        await Eventually.HoldsAsync("a request in the mailbox", TimeSpan.FromSeconds(20), () => Mailbox.Open().Length > 0, TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "a request in the mailbox",
+            TimeSpan.FromSeconds(20),
+            () => Mailbox.Open().Length > 0,
+            TestContext.Current.CancellationToken
+        );
         return Mailbox.Open()[0];
     }
 
@@ -83,11 +110,14 @@ internal sealed class RunningApi : IAsyncDisposable
     }
 
     /// <summary>An HTTP/1.0 request, as load balancers send it by default.</summary>
-    public Task<RawAnswer> AskAsync(string method, string target) => SendRawAsync($"{method} {target} HTTP/1.0\r\n\r\n");
+    public Task<RawAnswer> AskAsync(string method, string target) =>
+        SendRawAsync($"{method} {target} HTTP/1.0\r\n\r\n");
 
     public Task<RawAnswer> SendBodyAsync(string method, string target, string body, string headers = "") =>
-        SendRawAsync($"{method} {target} HTTP/1.0\r\n{headers}Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n"
-            + Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(body)));
+        SendRawAsync(
+            $"{method} {target} HTTP/1.0\r\n{headers}Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n"
+                + Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(body))
+        );
 
     public async Task<Socket> ConnectAsync()
     {
@@ -128,11 +158,18 @@ internal sealed record RawAnswer(string StatusLine, int Code, IReadOnlyList<stri
         var end = text.IndexOf("\r\n\r\n", StringComparison.Ordinal);
         Assert.True(end > 0, $"not an answer: '{text}'");
         var lines = text[..end].Split("\r\n");
-        return new(lines[0], int.Parse(lines[0].Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture), lines[1..], text[(end + 4)..]);
+        return new(
+            lines[0],
+            int.Parse(lines[0].Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture),
+            lines[1..],
+            text[(end + 4)..]
+        );
     }
 
     public IEnumerable<string> HeaderNames => Headers.Select(h => h.Split(':')[0]);
 
     public string? Header(string name) =>
-        Headers.FirstOrDefault(h => h.StartsWith(name + ": ", StringComparison.OrdinalIgnoreCase))?[(name.Length + 2)..];
+        Headers
+            .FirstOrDefault(h => h.StartsWith(name + ": ", StringComparison.OrdinalIgnoreCase))
+            ?[(name.Length + 2)..];
 }

@@ -24,11 +24,18 @@ internal sealed class SecureClient : IAsyncDisposable
             new()
             {
                 TargetHost = "127.0.0.1",
-                ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
-                CertificateChainPolicy = new() { TrustMode = X509ChainTrustMode.CustomRootTrust, DisableCertificateDownloads = true },
+                ClientCertificateContext = certificate is null
+                    ? null
+                    : SslStreamCertificateContext.Create(certificate, null, offline: true),
+                CertificateChainPolicy = new()
+                {
+                    TrustMode = X509ChainTrustMode.CustomRootTrust,
+                    DisableCertificateDownloads = true,
+                },
                 RemoteCertificateValidationCallback = (_, shown, _, _) => shown is not null,
             },
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         return new(socket, stream);
     }
 
@@ -48,7 +55,8 @@ internal sealed class SecureClient : IAsyncDisposable
         }
     }
 
-    public ValueTask SendAsync(string request) => _stream.WriteAsync(Encoding.Latin1.GetBytes(request), TestContext.Current.CancellationToken);
+    public ValueTask SendAsync(string request) =>
+        _stream.WriteAsync(Encoding.Latin1.GetBytes(request), TestContext.Current.CancellationToken);
 
     /// <summary>A record of application data that no key opens, past the own encryption.</summary>
     public async Task SendGarbledAsync()

@@ -18,7 +18,8 @@ internal static class SecuredApi
     /// <summary>An address of this host that is not loopback. The test is skipped if there is none.</summary>
     public static IPAddress ExternalAddress()
     {
-        var address = NetworkInterface.GetAllNetworkInterfaces()
+        var address = NetworkInterface
+            .GetAllNetworkInterfaces()
             .SelectMany(network => network.GetIPProperties().UnicastAddresses)
             .Select(own => own.Address)
             .FirstOrDefault(own => own.AddressFamily == AddressFamily.InterNetwork && !IPAddress.IsLoopback(own));
@@ -28,11 +29,21 @@ internal static class SecuredApi
 
     /// <param name="restapi">Keys of the <c>restapi</c> section, in YAML flow style.</param>
     /// <param name="more">Other sections.</param>
-    public static RestApiOptions Options(string restapi = "", string more = "") => RestApiOptions.Read(
-        (JsonObject)Yaml11.Parse($"restapi: {{listen: '127.0.0.1:0', {restapi}}}\n{more}", "test")!);
+    public static RestApiOptions Options(string restapi = "", string more = "") =>
+        RestApiOptions.Read(
+            (JsonObject)Yaml11.Parse($"restapi: {{listen: '127.0.0.1:0', {restapi}}}\n{more}", "test")!
+        );
 
     public static Task<RunningApi> StartAsync(
-        string restapi = "", string more = "", NodeStatus? status = null, ILoggerFactory? logs = null) =>
+        string restapi = "",
+        string more = "",
+        NodeStatus? status = null,
+        ILoggerFactory? logs = null
+    ) =>
         RunningApi.StartAsync(
-            status ?? Nodes.Primary(RunningApi.Clock), Options(restapi, more), logs, clock: new PatientClock());
+            status ?? Nodes.Primary(RunningApi.Clock),
+            Options(restapi, more),
+            logs,
+            clock: new PatientClock()
+        );
 }

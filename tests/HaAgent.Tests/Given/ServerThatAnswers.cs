@@ -28,9 +28,7 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
         remove { }
     }
 
-    public void ProbeSoon()
-    {
-    }
+    public void ProbeSoon() { }
 
     public async Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop)
     {
@@ -51,7 +49,11 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
             _flushed += 16;
             return reading with
             {
-                Sql = sql with { AskedAt = AnswersFromThePast ? asked - TimeSpan.FromSeconds(5) : asked, Flushed = new(_flushed) },
+                Sql = sql with
+                {
+                    AskedAt = AnswersFromThePast ? asked - TimeSpan.FromSeconds(5) : asked,
+                    Flushed = new(_flushed),
+                },
             };
         }
         finally
@@ -66,7 +68,8 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> FinishInitializeAsync(CancellationToken stop) => throw NotAsked();
 
-    public Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop) => throw NotAsked();
+    public Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop) =>
+        throw NotAsked();
 
     public bool Signal(StopMode mode) => throw NotAsked();
 
@@ -76,8 +79,11 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 
     public Task<bool> WaitForNoClientBackendsAsync(Instant notAfter, CancellationToken stop) => throw NotAsked();
 
-    public Task<bool> WaitForControlStateAsync(ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop) =>
-        throw NotAsked();
+    public Task<bool> WaitForControlStateAsync(
+        ImmutableArray<ControlState> states,
+        Instant notAfter,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop) => throw NotAsked();
 
@@ -105,16 +111,26 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 
     public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken stop) => throw NotAsked();
 
-    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) => throw NotAsked();
+    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
+        throw NotAsked();
 
     public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) => throw NotAsked();
 
-    public Task<LeaderSlots> AskSlotsAsync(Upstream leader, string own, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
+    public Task<LeaderSlots> AskSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
         throw NotAsked();
 
-    public Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) => throw NotAsked();
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => throw NotAsked();
 

@@ -22,7 +22,8 @@ internal sealed class SinkWithAGate : ILogEventSink, IDisposable
     public Predicate<string> Refuses { get; set; } = _ => false;
 
     /// <summary>A log whose lines go here.</summary>
-    public AgentLog Log(LogOptions options, TimeProvider? clock = null) => new(options, clock ?? TimeProvider.System, (_, format) => As(format));
+    public AgentLog Log(LogOptions options, TimeProvider? clock = null) =>
+        new(options, clock ?? TimeProvider.System, (_, format) => As(format));
 
     public SinkWithAGate As(ITextFormatter format)
     {
@@ -34,7 +35,8 @@ internal sealed class SinkWithAGate : ILogEventSink, IDisposable
 
     public void Open() => _gate.Set();
 
-    public void WaitUntilStuck() => Assert.True(_stuck.Wait(TimeSpan.FromSeconds(20)), "waited for the writer to reach the sink");
+    public void WaitUntilStuck() =>
+        Assert.True(_stuck.Wait(TimeSpan.FromSeconds(20)), "waited for the writer to reach the sink");
 
     /// <summary>Until the log that wrote here has written its last line.</summary>
     public void WaitUntilEnded() => Assert.True(_ended.Wait(TimeSpan.FromSeconds(20)), "waited for the log to end");

@@ -58,7 +58,12 @@ internal sealed class StoreInMemory : IDcs
     public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) => Task.FromResult(Latest);
 
     public Task<WriteOutcome> WriteAsync(
-        DcsRecord record, string value, DcsVersion? expected, Instant notAfter, CancellationToken stop)
+        DcsRecord record,
+        string value,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    )
     {
         lock (_gate)
         {
@@ -79,9 +84,16 @@ internal sealed class StoreInMemory : IDcs
             }
 
             Writes.Add((record, value, expected));
-            _cluster = record == DcsRecord.Config
-                ? _cluster with { Config = new(value, new(++_version)) }
-                : _cluster with { Failover = FailoverRequest.None };
+            _cluster =
+                record == DcsRecord.Config
+                    ? _cluster with
+                    {
+                        Config = new(value, new(++_version)),
+                    }
+                    : _cluster with
+                    {
+                        Failover = FailoverRequest.None,
+                    };
         }
 
         Changed?.Invoke(DcsChange.Config);
@@ -101,17 +113,28 @@ internal sealed class StoreInMemory : IDcs
 
     public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => throw NotAsked();
 
-    public Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop) => throw NotAsked();
+    public Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop) =>
+        throw NotAsked();
 
     public Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop) => throw NotAsked();
 
-    public Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop) => throw NotAsked();
-
-    public Task<WriteOutcome> DeleteAsync(DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop) =>
+    public Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop) =>
         throw NotAsked();
 
-    public Task<WriteOutcome> WriteWhileLeadingAsync(DcsRecord record, string? value, DcsVersion expected, Instant notAfter, CancellationToken stop) =>
-        throw NotAsked();
+    public Task<WriteOutcome> DeleteAsync(
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => throw NotAsked();
+
+    public Task<WriteOutcome> WriteWhileLeadingAsync(
+        DcsRecord record,
+        string? value,
+        DcsVersion expected,
+        Instant notAfter,
+        CancellationToken stop
+    ) => throw NotAsked();
 
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) => throw NotAsked();
 

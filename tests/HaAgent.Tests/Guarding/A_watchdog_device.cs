@@ -174,8 +174,11 @@ public sealed class A_watchdog_device : IDisposable
     private static Instant LeaseFrom(Instant sent) => LeaseTimes.From(sent, Ttl).LeaseEnd;
 
     /// <summary>Its thread does not run: the tests say when it is fed.</summary>
-    private Watchdog Create(WatchdogOptions options, bool isLeftRunning = false, Func<WatchdogOptions, WatchdogDevice>? open = null) =>
-        new(options, isLeftRunning, () => Ttl, _clock, _log, open);
+    private Watchdog Create(
+        WatchdogOptions options,
+        bool isLeftRunning = false,
+        Func<WatchdogOptions, WatchdogDevice>? open = null
+    ) => new(options, isLeftRunning, () => Ttl, _clock, _log, open);
 
     private sealed class MinutesOnly(string path) : WatchdogPipe(path)
     {

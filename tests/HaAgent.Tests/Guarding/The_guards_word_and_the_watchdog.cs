@@ -53,12 +53,16 @@ public sealed class The_guards_word_and_the_watchdog : IDisposable
     }
 
     private Task IsToldAsync(string word) =>
-        Eventually.HoldsAsync($"the device is told {word}", Patience, () => _device.Told().Contains(word, StringComparison.Ordinal));
+        Eventually.HoldsAsync($"the device is told {word}", Patience, () =>
+            _device.Told().Contains(word, StringComparison.Ordinal)
+        );
 
     private LeaseGuard Open()
     {
         var file = _folder.File("haagent.yml");
-        File.WriteAllText(file, $$"""
+        File.WriteAllText(
+            file,
+            $$"""
             scope: demo
             name: a
             etcd3: {hosts: "127.0.0.1:2379"}
@@ -66,9 +70,14 @@ public sealed class The_guards_word_and_the_watchdog : IDisposable
             postgresql: {listen: "127.0.0.1:5432", data_dir: {{_folder.Path}}/data}
             haagent: {guard: off}
             watchdog: {mode: required, device: {{_device.Path}}, driver: testing}
-            """);
+            """
+        );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _folder.Path };
         return LeaseGuard.Open(
-            AgentOptions.Load(LocalConfiguration.Load(file, environment), environment), () => Ttl, BoottimeTimeProvider.Instance, NullLogger.Instance);
+            AgentOptions.Load(LocalConfiguration.Load(file, environment), environment),
+            () => Ttl,
+            BoottimeTimeProvider.Instance,
+            NullLogger.Instance
+        );
     }
 }

@@ -42,16 +42,17 @@ public class A_log_in_trouble
         var (first, second) = (new SinkWithAGate(), new SinkWithAGate());
         var sinks = new Queue<SinkWithAGate>([first, second]);
         using var log = new AgentLog(Options, TimeProvider.System, (_, format) => sinks.Dequeue().As(format));
-        log.CreateLogger("HaAgent.Core").Log(LogLevel.Information, default, "a", exception: null, (sentence, _) =>
-        {
-            if (sinks.Count > 0)
+        log.CreateLogger("HaAgent.Core")
+            .Log(LogLevel.Information, default, "a", exception: null, (sentence, _) =>
             {
-                log.Apply(Options);
-                first.WaitUntilEnded();
-            }
+                if (sinks.Count > 0)
+                {
+                    log.Apply(Options);
+                    first.WaitUntilEnded();
+                }
 
-            return sentence;
-        });
+                return sentence;
+            });
         Assert.True(log.Close(Soon));
         Assert.Equal(["a"], second.Lines);
     }
@@ -78,14 +79,20 @@ public class A_log_in_trouble
         log.CreateLogger("HaAgent.Core").LogError(new Unspeakable(), "it failed");
         log.CreateLogger("HaAgent.Core").LogInformation("it goes on");
         Assert.True(log.Close(Soon));
-        Assert.Equal(["it failed (the rest of this record cannot be written: NotSupportedException)", "it goes on"], sink.Lines);
+        Assert.Equal(
+            ["it failed (the rest of this record cannot be written: NotSupportedException)", "it goes on"],
+            sink.Lines
+        );
     }
 
     [Fact]
     public void Says_what_it_lacks_again_when_that_was_not_written_either()
     {
         var refusals = new Queue<string>(["a", "b", "QueueHandler has lost 2 log records"]);
-        var sink = new SinkWithAGate { Refuses = line => refusals.TryPeek(out var next) && next == line && refusals.TryDequeue(out _) };
+        var sink = new SinkWithAGate
+        {
+            Refuses = line => refusals.TryPeek(out var next) && next == line && refusals.TryDequeue(out _),
+        };
         using var log = sink.Log(Options);
         foreach (var line in (string[])["a", "b", "c", "d"])
         {

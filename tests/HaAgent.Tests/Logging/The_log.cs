@@ -27,13 +27,19 @@ public class The_log
             slowest = took > slowest ? took : slowest;
         }
 
-        TestContext.Current.TestOutputHelper?.WriteLine($"slowest of 1000 calls beside a stuck sink: {slowest.TotalMilliseconds:0.000} ms");
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"slowest of 1000 calls beside a stuck sink: {slowest.TotalMilliseconds:0.000} ms"
+        );
         Assert.Equal((10, 990), (log.QueueLength, log.RecordsLost));
         Assert.False(log.Close(TimeSpan.FromMilliseconds(50)));
         sink.Open();
         Assert.True(log.Close(TimeSpan.FromSeconds(20)));
         Assert.Equal(12, sink.Lines.Count);
-        Assert.EndsWith("WARNING: QueueHandler has lost 990 log records", sink.Lines.ElementAt(1), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "WARNING: QueueHandler has lost 990 log records",
+            sink.Lines.ElementAt(1),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -47,7 +53,12 @@ public class The_log
         sink.WaitUntilStuck();
         log.Apply(new() { MaxQueueSize = 3 });
         logger.LogInformation("in hand, until the line before it is written");
-        await Eventually.HoldsAsync("it is in hand", TimeSpan.FromSeconds(20), () => log.QueueLength == 0, TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "it is in hand",
+            TimeSpan.FromSeconds(20),
+            () => log.QueueLength == 0,
+            TestContext.Current.CancellationToken
+        );
         for (var i = 1; i <= 5; i++)
         {
             logger.LogInformation("{Number}", i);
@@ -73,7 +84,8 @@ public class The_log
                 $"{local:yyyy-MM-dd HH:mm:ss},042 INFO: no action. I am (n1)",
                 $"{local:yyyy-MM-dd HH:mm:ss},042 CRITICAL: it burns",
             ],
-            sink.Lines);
+            sink.Lines
+        );
     }
 
     [Theory]
@@ -121,7 +133,10 @@ public class The_log
         var sink = new SinkWithAGate();
         using var log = sink.Log(new() { Format = "%(message)s" });
         var heartbeat = log.CreateLogger(LoggerNames.Heartbeat);
-        foreach (var line in (string[])["Lock owner: a; I am b", "no action. I am (b)", "Lock owner: a; I am b", "following a"])
+        foreach (
+            var line in (string[])
+                ["Lock owner: a; I am b", "no action. I am (b)", "Lock owner: a; I am b", "following a"]
+        )
         {
             heartbeat.LogInformation("{Line}", line);
         }
@@ -157,11 +172,13 @@ public class The_log
         foreach (var traceback in (bool[])[true, false])
         {
             var sink = new SinkWithAGate();
-            using var log = sink.Log(
-                new() { Format = "%(message)s", TracebackAtDebugOnly = !traceback });
+            using var log = sink.Log(new() { Format = "%(message)s", TracebackAtDebugOnly = !traceback });
             log.CreateLogger("HaAgent.Core").LogError(new InvalidOperationException("boom"), "failed");
             Assert.True(log.Close(TimeSpan.FromSeconds(20)));
-            Assert.Equal(traceback ? "failed\nSystem.InvalidOperationException: boom" : "failed, DETAIL: 'boom'", Assert.Single(sink.Lines));
+            Assert.Equal(
+                traceback ? "failed\nSystem.InvalidOperationException: boom" : "failed, DETAIL: 'boom'",
+                Assert.Single(sink.Lines)
+            );
         }
     }
 }

@@ -30,13 +30,20 @@ public sealed class The_log_file : IDisposable
         }
 
         Assert.True(_log!.Close(Soon));
-        Assert.Equal(files, Directory.GetFiles(_folder.Path).Order().Select(f => $"{System.IO.Path.GetFileName(f)} {File.ReadAllText(f)[0]}"));
+        Assert.Equal(
+            files,
+            Directory
+                .GetFiles(_folder.Path)
+                .Order()
+                .Select(f => $"{System.IO.Path.GetFileName(f)} {File.ReadAllText(f)[0]}")
+        );
     }
 
     [Fact]
     public void Has_the_mode_that_was_asked_for_whatever_the_umask_is()
     {
-        const UnixFileMode Mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
+        const UnixFileMode Mode =
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
         Open(new() { Mode = Mode });
         Say("a");
         Assert.True(_log!.Close(Soon));
@@ -65,7 +72,12 @@ public sealed class The_log_file : IDisposable
         Open(new());
         Say("a");
         Say("b");
-        await Eventually.HoldsAsync("both are counted", Soon, () => _log!.RecordsLost == 2, TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "both are counted",
+            Soon,
+            () => _log!.RecordsLost == 2,
+            TestContext.Current.CancellationToken
+        );
         File.Delete(Path);
         Say("c");
         await WaitForAsync("c", "QueueHandler has lost 2 log records");
@@ -98,10 +110,20 @@ public sealed class The_log_file : IDisposable
         Open(new() { FileSize = 100, FileCount = 1 });
         Say(new string('a', 59));
         Say(new string('b', 59));
-        await Eventually.HoldsAsync("it says so", Soon, () => Lines is [_, _, _], TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "it says so",
+            Soon,
+            () => Lines is [_, _, _],
+            TestContext.Current.CancellationToken
+        );
         Assert.Contains("patroni.log cannot be rotated", Lines[2], StringComparison.Ordinal);
         Say(new string('c', 59));
-        await Eventually.HoldsAsync("it goes on", Soon, () => Lines is [_, _, _, _], TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "it goes on",
+            Soon,
+            () => Lines is [_, _, _, _],
+            TestContext.Current.CancellationToken
+        );
         Directory.Delete(obstacle);
         foreach (var line in (string[])[new('d', 59), new('e', 59)])
         {
@@ -119,7 +141,12 @@ public sealed class The_log_file : IDisposable
         Fifo.Create(System.IO.Path.Join(hung, "patroni.log")); // opening it waits for a reader, and there is none
         var options = Open(new() { Directory = hung, MaxQueueSize = 2 });
         Say("lost in the file that hangs");
-        await Eventually.HoldsAsync("it hangs", Soon, () => _log!.QueueLength == 0, TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "it hangs",
+            Soon,
+            () => _log!.QueueLength == 0,
+            TestContext.Current.CancellationToken
+        );
         Say("a");
         Say("b");
         Say("dropped");
@@ -144,6 +171,11 @@ public sealed class The_log_file : IDisposable
 
     private void Say(string line) => _log!.CreateLogger("HaAgent.Core").LogInformation("{Line}", line);
 
-    private Task WaitForAsync(params string[] lines) => Eventually.HoldsAsync(
-        $"the file says {string.Join(", ", lines)}", Soon, () => Lines.SequenceEqual(lines), TestContext.Current.CancellationToken);
+    private Task WaitForAsync(params string[] lines) =>
+        Eventually.HoldsAsync(
+            $"the file says {string.Join(", ", lines)}",
+            Soon,
+            () => Lines.SequenceEqual(lines),
+            TestContext.Current.CancellationToken
+        );
 }

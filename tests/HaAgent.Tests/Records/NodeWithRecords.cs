@@ -112,9 +112,13 @@ internal sealed class NodeWithRecords
     /// <summary>PostgreSQL is down from now on.</summary>
     public NodeWithRecords Stop(bool losesData)
     {
-        var directory = Server().Directory is DataDirectory.Initialized data && !losesData
-            ? data with { WalEnd = new(new(1), Lsn) }
-            : (DataDirectory)new DataDirectory.Empty();
+        var directory =
+            Server().Directory is DataDirectory.Initialized data && !losesData
+                ? data with
+                {
+                    WalEnd = new(new(1), Lsn),
+                }
+                : (DataDirectory)new DataDirectory.Empty();
         _stopped = new(directory, new ServerProcess.None(_now), new SqlReading.Unknown("not running"), 170000);
         return this;
     }
@@ -161,8 +165,11 @@ internal sealed class NodeWithRecords
     {
         var board = new StatusBoard();
         var (clock, log) = (TimeProvider.System, NullLogger.Instance);
-        new StatusPublisher(board, _identity, new(log), new(), new(clock, log), clock)
-            .Publish(View, Decider.Decide(View), _now);
+        new StatusPublisher(board, _identity, new(log), new(), new(clock, log), clock).Publish(
+            View,
+            Decider.Decide(View),
+            _now
+        );
         var facts = new HaAgent.Rest.NodeFacts(board.Latest!, Cluster);
         JsonDocument.Parse(ClusterDocument.Render(Cluster, "demo", _settings)).Dispose();
         JsonDocument.Parse(ClusterDocument.RenderHistory(Cluster)).Dispose();
@@ -241,7 +248,9 @@ internal sealed class NodeWithRecords
             case Duty.WriteHistory history:
                 var dcs = new StoreInMemory { Cluster = Cluster };
                 new HistoryKeeper(dcs, new ServerThatAnswers(TimeProvider.System))
-                    .WriteAsync(View, history, _now, CancellationToken.None).GetAwaiter().GetResult();
+                    .WriteAsync(View, history, _now, CancellationToken.None)
+                    .GetAwaiter()
+                    .GetResult();
                 dcs.Writes.ForEach(write => Write(DcsKeys.NameOf(write.Record), write.Value));
                 break;
         }
@@ -254,8 +263,10 @@ internal sealed class NodeWithRecords
         Assert.Empty(ClusterStateParser.Parse([_keys[key]]).Unreadable);
     }
 
-    private void HoldLease(StoreRequest request) => _state = _state.After(
-        new LeaseAnswered(request, new(LeaseOutcome.Held, _now, _settings.Ttl, ""), _settings.Timing, _now));
+    private void HoldLease(StoreRequest request) =>
+        _state = _state.After(
+            new LeaseAnswered(request, new(LeaseOutcome.Held, _now, _settings.Ttl, ""), _settings.Timing, _now)
+        );
 
     private PostgresReading Server()
     {
@@ -278,6 +289,7 @@ internal sealed class NodeWithRecords
             new DataDirectory.Initialized(SystemIdentifier, state, new(new(1), Lsn), !isPrimary, false, false),
             new ServerProcess.Running(4242, Instant.Zero),
             sql,
-            170000);
+            170000
+        );
     }
 }

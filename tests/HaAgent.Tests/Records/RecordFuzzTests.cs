@@ -15,61 +15,63 @@ public class RecordFuzzTests
 
     [Fact]
     public void LeaderStaysPrimary_AndRewritesItsUnreadableRecords() => Fuzz.Check(Inputs, input =>
-    {
-        var node = Put(new("a", input.Mode, input.Failsafe), input.Records);
-
-        var decision = node.Settle();
-        var areAllUnreadable = AreAllUnreadable(node, input.Records);
-        node.RunUpkeep();
-
-        var metric = $"haagent_unreadable_records{{scope=\"demo\",name=\"a\"}} {node.Cluster.Unreadable.Length}\n";
-        Assert.Contains(metric, node.RenderDocuments());
-        if (areAllUnreadable && input.Records.All(record => record.Key != "leader"))
         {
-            Assert.Equal(ReasonId.Steady, decision.Reason.Id);
-            node.Settle();
-            Assert.All(node.Cluster.Unreadable, record =>
-                Assert.True(record.Record is null or DcsRecord.Failover && record.Key != "members/a", record.Key));
-        }
-    });
+            var node = Put(new("a", input.Mode, input.Failsafe), input.Records);
+
+            var decision = node.Settle();
+            var areAllUnreadable = AreAllUnreadable(node, input.Records);
+            node.RunUpkeep();
+
+            var metric = $"haagent_unreadable_records{{scope=\"demo\",name=\"a\"}} {node.Cluster.Unreadable.Length}\n";
+            Assert.Contains(metric, node.RenderDocuments());
+            if (areAllUnreadable && input.Records.All(record => record.Key != "leader"))
+            {
+                Assert.Equal(ReasonId.Steady, decision.Reason.Id);
+                node.Settle();
+                Assert.All(node.Cluster.Unreadable, record =>
+                    Assert.True(record.Record is null or DcsRecord.Failover && record.Key != "members/a", record.Key)
+                );
+            }
+        });
 
     [Fact]
     public void ReplicaKeepsFollowing_AndNeverTakesAnExistingLock() => Fuzz.Check(Inputs, input =>
-    {
-        var node = Put(new("b", input.Mode, input.Failsafe), input.Records);
-
-        var decision = node.Settle();
-        node.RunUpkeep();
-
-        Assert.True(decision is not Decision.RaceForLease || node.ValueOf("leader").Length == 0);
-        Assert.All(node.Log.Of(LogLevel.Warning), line => Assert.True(PrintableText.IsPrintable(line), line));
-        Assert.All(node.Cluster.Members, AssertAddressesAreUsable);
-        if (AreAllUnreadable(node, input.Records) && input.Records.All(record => record.Key != "leader"))
         {
-            Assert.Equal(ReasonId.Following, decision.Reason.Id);
-            Assert.Equal("postgres://a:5432/postgres", node.View.Upstream()?.ConnUrl);
-        }
-    });
+            var node = Put(new("b", input.Mode, input.Failsafe), input.Records);
+
+            var decision = node.Settle();
+            node.RunUpkeep();
+
+            Assert.True(decision is not Decision.RaceForLease || node.ValueOf("leader").Length == 0);
+            Assert.All(node.Log.Of(LogLevel.Warning), line => Assert.True(PrintableText.IsPrintable(line), line));
+            Assert.All(node.Cluster.Members, AssertAddressesAreUsable);
+            if (AreAllUnreadable(node, input.Records) && input.Records.All(record => record.Key != "leader"))
+            {
+                Assert.Equal(ReasonId.Following, decision.Reason.Id);
+                Assert.Equal("postgres://a:5432/postgres", node.View.Upstream()?.ConnUrl);
+            }
+        });
 
     [Fact]
     public void ElectionEndsInPromotion_UnlessItsEvidenceIsUnreadable() => Fuzz.Check(Inputs, input =>
-    {
-        var node = Put(new NodeWithRecords("b", input.Mode, input.Failsafe).LoseLeader(), input.Records);
-
-        var isPromoted = node.Settle() is Decision.StartJob { Job: JobSpec.Promote };
-        node.RunUpkeep();
-
-        if (!AreAllUnreadable(node, input.Records))
         {
-            return;
-        }
+            var node = Put(new NodeWithRecords("b", input.Mode, input.Failsafe).LoseLeader(), input.Records);
 
-        var keys = input.Records.Select(record => record.Key).ToList();
-        var lacksEvidence = keys.Contains("leader")
-            || (keys.Contains("sync") && input.Mode != SyncMode.Off)
-            || (keys.Contains("failsafe") && input.Failsafe);
-        Assert.Equal(!lacksEvidence, isPromoted);
-    });
+            var isPromoted = node.Settle() is Decision.StartJob { Job: JobSpec.Promote };
+            node.RunUpkeep();
+
+            if (!AreAllUnreadable(node, input.Records))
+            {
+                return;
+            }
+
+            var keys = input.Records.Select(record => record.Key).ToList();
+            var lacksEvidence =
+                keys.Contains("leader")
+                || (keys.Contains("sync") && input.Mode != SyncMode.Off)
+                || (keys.Contains("failsafe") && input.Failsafe);
+            Assert.Equal(!lacksEvidence, isPromoted);
+        });
 
     [Fact]
     public void StoppedOrPausedNodeNeitherExitsNorBootstraps() =>
@@ -90,9 +92,13 @@ public class RecordFuzzTests
         records.Aggregate(node, (changed, record) => changed.Put(record.Key, record.Value));
 
     /// <summary>A readable record may be false, and is then rightly acted on.</summary>
-    private static bool AreAllUnreadable(NodeWithRecords node, (string Key, string Value)[] records) => records.All(
-        record => node.Log.Of(LogLevel.Warning).Any(line =>
-            line.Contains($"record {PrintableText.Excerpt(record.Key)} is unreadable", StringComparison.Ordinal)));
+    private static bool AreAllUnreadable(NodeWithRecords node, (string Key, string Value)[] records) =>
+        records.All(record =>
+            node.Log.Of(LogLevel.Warning)
+                .Any(line =>
+                    line.Contains($"record {PrintableText.Excerpt(record.Key)} is unreadable", StringComparison.Ordinal)
+                )
+        );
 
     private static void AssertAddressesAreUsable(Member member)
     {

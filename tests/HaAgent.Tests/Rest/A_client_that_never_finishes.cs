@@ -21,7 +21,12 @@ public class A_client_that_never_finishes
         await client.SendAsync(Encoding.ASCII.GetBytes(said));
         await EndOfAsync(client);
         Assert.True(RunningApi.Clock.GetElapsedTime(began) > Patience / 2, "it was not given time");
-        await Eventually.HoldsAsync("nothing to be kept of it", TimeSpan.FromSeconds(20), () => api.Api.ConnectionCount == 0, TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "nothing to be kept of it",
+            TimeSpan.FromSeconds(20),
+            () => api.Api.ConnectionCount == 0,
+            TestContext.Current.CancellationToken
+        );
     }
 
     private static async Task EndOfAsync(Socket client)

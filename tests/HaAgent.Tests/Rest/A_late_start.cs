@@ -47,8 +47,20 @@ public sealed class A_late_start : IDisposable
     {
         var clock = RunningApi.Clock;
         return new(
-            new(Nodes.Self, "demo", new StatusBoard(), new StoreInMemory(), new ServerThatAnswers(clock), new Mailbox(clock), clock, _log, () => 0, () => 0),
+            new(
+                Nodes.Self,
+                "demo",
+                new StatusBoard(),
+                new StoreInMemory(),
+                new ServerThatAnswers(clock),
+                new Mailbox(clock),
+                clock,
+                _log,
+                () => 0,
+                () => 0
+            ),
             options,
-            _published.Add);
+            _published.Add
+        );
     }
 }

@@ -9,9 +9,16 @@ public class A_shared_question
     [Fact]
     public async Task Is_given_up_when_it_hangs_and_does_not_hold_up_the_next()
     {
-        var answers = new Queue<Task<string?>>([new TaskCompletionSource<string?>().Task, Task.FromResult<string?>("an answer")]);
+        var answers = new Queue<Task<string?>>([
+            new TaskCompletionSource<string?>().Task,
+            Task.FromResult<string?>("an answer"),
+        ]);
         var question = new SharedQuestion<string>(
-            answers.Dequeue, () => TimeSpan.FromMilliseconds(50), TimeProvider.System, TestContext.Current.CancellationToken);
+            answers.Dequeue,
+            () => TimeSpan.FromMilliseconds(50),
+            TimeProvider.System,
+            TestContext.Current.CancellationToken
+        );
         Assert.Null(await question.AskAsync(Soon));
         Assert.Equal("an answer", await question.AskAsync(Soon));
     }

@@ -9,8 +9,10 @@ namespace HaAgent.Tests.Rest;
 
 public class Access
 {
-    private static readonly RestApiOptions WithPassword =
-        RunningApi.Options with { Authentication = new("admin", "p:ss wörd") };
+    private static readonly RestApiOptions WithPassword = RunningApi.Options with
+    {
+        Authentication = new("admin", "p:ss wörd"),
+    };
 
     private static readonly string Right = "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes("admin:p:ss wörd"));
 
@@ -28,7 +30,10 @@ public class Access
     [InlineData("POST", "/sigterm")]
     [InlineData("POST", "/citus")]
     [InlineData("POST", "/mpp")]
-    public async Task To_what_changes_something_needs_the_password_before_the_body_is_looked_at(string method, string target)
+    public async Task To_what_changes_something_needs_the_password_before_the_body_is_looked_at(
+        string method,
+        string target
+    )
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), WithPassword);
         var answer = await api.SendBodyAsync(method, target, "{broken");
@@ -56,7 +61,12 @@ public class Access
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), WithPassword);
         var answer = await api.SendBodyAsync("PATCH", "/config", "{\"ttl\":30}", $"Authorization: {Right}{suffix}\r\n");
         Assert.Equal(expected, answer.Code);
-        var wrongCase = await api.SendBodyAsync("PATCH", "/config", "{\"ttl\":30}", $"Authorization: {Right.Replace("Basic ", "basic ", StringComparison.Ordinal)}\r\n");
+        var wrongCase = await api.SendBodyAsync(
+            "PATCH",
+            "/config",
+            "{\"ttl\":30}",
+            $"Authorization: {Right.Replace("Basic ", "basic ", StringComparison.Ordinal)}\r\n"
+        );
         Assert.Equal((401, "not authenticated"), (wrongCase.Code, wrongCase.Body));
     }
 
@@ -77,7 +87,11 @@ public class Access
     public async Task Is_denied_to_addresses_outside_the_list(string list, int expected)
     {
         var options = RunningApi.Options with { Allowlist = [.. list.Split(',')] };
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), options, clock: new PatientClock());
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            options,
+            clock: new PatientClock()
+        );
         var answer = await api.AskAsync("POST", "/reload");
         Assert.Equal(expected, answer.Code);
         Assert.Equal(expected == 403 ? "Access is denied" : "reload scheduled", answer.Body);
@@ -103,7 +117,13 @@ public class Access
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         Assert.Equal(202, (await api.AskAsync("POST", "/reload")).Code);
-        await api.Api.ApplyAsync(WithPassword with { ServerTokens = ServerTokens.ProductOnly }, TestContext.Current.CancellationToken);
+        await api.Api.ApplyAsync(
+            WithPassword with
+            {
+                ServerTokens = ServerTokens.ProductOnly,
+            },
+            TestContext.Current.CancellationToken
+        );
         var answer = await api.AskAsync("POST", "/reload");
         Assert.Equal((401, "Patroni"), (answer.Code, answer.Header("Server")));
     }
@@ -114,7 +134,12 @@ public class Access
         await using var other = await RunningApi.StartAsync();
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         await api.Api.ApplyAsync(
-            RunningApi.Options with { ListenPort = other.Port }, TestContext.Current.CancellationToken);
+            RunningApi.Options with
+            {
+                ListenPort = other.Port,
+            },
+            TestContext.Current.CancellationToken
+        );
         Assert.NotEqual(other.Port, api.Port);
         Assert.Equal(200, (await api.AskAsync("GET", "/")).Code);
         var before = api.Port;
@@ -128,9 +153,13 @@ public class Access
     public async Task Needs_a_port_that_is_free_and_says_which_setting_to_look_at()
     {
         await using var other = await RunningApi.StartAsync();
-        var error = await Assert.ThrowsAsync<HaAgent.Core.Settings.ConfigurationException>(
-            () => RunningApi.StartAsync(null, RunningApi.Options with { ListenPort = other.Port }));
+        var error = await Assert.ThrowsAsync<HaAgent.Core.Settings.ConfigurationException>(() =>
+            RunningApi.StartAsync(null, RunningApi.Options with { ListenPort = other.Port })
+        );
         Assert.StartsWith(
-            $"Couldn't start a service on '127.0.0.1:{other.Port}', please check your `restapi.listen` configuration", error.Message, StringComparison.Ordinal);
+            $"Couldn't start a service on '127.0.0.1:{other.Port}', please check your `restapi.listen` configuration",
+            error.Message,
+            StringComparison.Ordinal
+        );
     }
 }

@@ -5,7 +5,8 @@ namespace HaAgent.Tests.Rest;
 
 public class Configuration
 {
-    private const string Stored = "{\"ttl\":30,\"loop_wait\":10,\"postgresql\":{\"use_slots\":true,\"parameters\":{\"a\":1,\"b\":2}},\"ümlaut\":1.50}";
+    private const string Stored =
+        "{\"ttl\":30,\"loop_wait\":10,\"postgresql\":{\"use_slots\":true,\"parameters\":{\"a\":1,\"b\":2}},\"ümlaut\":1.50}";
 
     [Fact]
     public async Task Is_shown_as_stored()
@@ -13,7 +14,8 @@ public class Configuration
         await using var api = await StartAsync();
         Assert.Equal(
             "{\"ttl\": 30, \"loop_wait\": 10, \"postgresql\": {\"use_slots\": true, \"parameters\": {\"a\": 1, \"b\": 2}}, \"\\u00fcmlaut\": 1.50}",
-            (await api.AskAsync("GET", "/config")).Body);
+            (await api.AskAsync("GET", "/config")).Body
+        );
         api.Store.Cluster = api.Store.Cluster with { Config = null };
         Assert.Equal(502, (await api.AskAsync("GET", "/config")).Code);
         api.Board.Publish(Nodes.Primary(RunningApi.Clock) with { Cluster = null });
@@ -27,17 +29,24 @@ public class Configuration
         await using var api = await StartAsync();
         var version = api.Store.Cluster.Config!.Version;
         var answer = await api.SendBodyAsync(
-            "PATCH", "/config", "{\"loop_wait\": null, \"postgresql\": {\"parameters\": {\"a\": null, \"c\": [1]}}, \"pause\": true, \"new\": {\"x\": null}}");
+            "PATCH",
+            "/config",
+            "{\"loop_wait\": null, \"postgresql\": {\"parameters\": {\"a\": null, \"c\": [1]}}, \"pause\": true, \"new\": {\"x\": null}}"
+        );
         Assert.Equal(200, answer.Code);
         Assert.Equal(
             "{\"ttl\": 30, \"postgresql\": {\"use_slots\": true, \"parameters\": {\"b\": 2, \"c\": [1]}}, \"\\u00fcmlaut\": 1.50, \"pause\": true, \"new\": {\"x\": null}}",
-            answer.Body);
+            answer.Body
+        );
         var write = Assert.Single(api.Store.Writes);
         Assert.Equal(
-            (DcsRecord.Config,
-             "{\"ttl\":30,\"postgresql\":{\"use_slots\":true,\"parameters\":{\"b\":2,\"c\":[1]}},\"\\u00fcmlaut\":1.50,\"pause\":true,\"new\":{\"x\":null}}",
-             version),
-            (write.Record, write.Value, write.Expected));
+            (
+                DcsRecord.Config,
+                "{\"ttl\":30,\"postgresql\":{\"use_slots\":true,\"parameters\":{\"b\":2,\"c\":[1]}},\"\\u00fcmlaut\":1.50,\"pause\":true,\"new\":{\"x\":null}}",
+                version
+            ),
+            (write.Record, write.Value, write.Expected)
+        );
     }
 
     /// <summary>The members take an empty one for a store that has lost its data, and write the old settings back.</summary>
@@ -46,7 +55,10 @@ public class Configuration
     {
         await using var api = await StartAsync();
         api.Store.Cluster = api.Store.Cluster with { Config = new("{\"standby_cluster\":{\"host\":\"h\"}}", new(7)) };
-        Assert.Equal("{\"pause\": false}", (await api.SendBodyAsync("PATCH", "/config", "{\"standby_cluster\": null}")).Body);
+        Assert.Equal(
+            "{\"pause\": false}",
+            (await api.SendBodyAsync("PATCH", "/config", "{\"standby_cluster\": null}")).Body
+        );
         Assert.Equal("{\"pause\":false}", Assert.Single(api.Store.Writes).Value);
     }
 
@@ -100,8 +112,14 @@ public class Configuration
             Assert.Equal(400, (await api.SendBodyAsync(method, target, body)).Code);
         }
 
-        Assert.Equal(400, (await api.SendRawAsync($"{method} {target} HTTP/1.0\r\nContent-Length: 3\r\n\r\n\u00ff\u00fe\u00fd")).Code);
-        Assert.Equal(413, (await api.SendRawAsync($"{method} {target} HTTP/1.0\r\nContent-Length: 99999999\r\n\r\n{{")).Code);
+        Assert.Equal(
+            400,
+            (await api.SendRawAsync($"{method} {target} HTTP/1.0\r\nContent-Length: 3\r\n\r\n\u00ff\u00fe\u00fd")).Code
+        );
+        Assert.Equal(
+            413,
+            (await api.SendRawAsync($"{method} {target} HTTP/1.0\r\nContent-Length: 99999999\r\n\r\n{{")).Code
+        );
         Assert.Empty(api.Store.Writes);
     }
 
@@ -110,7 +128,9 @@ public class Configuration
     {
         await using var api = await StartAsync();
         using var socket = await api.ConnectAsync();
-        await socket.SendAsync("PUT /config HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 10\r\nConnection: close\r\n\r\n"u8.ToArray());
+        await socket.SendAsync(
+            "PUT /config HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 10\r\nConnection: close\r\n\r\n"u8.ToArray()
+        );
         var buffer = new byte[25];
         await socket.ReceiveAsync(buffer, TestContext.Current.CancellationToken);
         Assert.Equal("HTTP/1.1 100 Continue\r\n\r\n", System.Text.Encoding.ASCII.GetString(buffer));

@@ -9,7 +9,8 @@ namespace HaAgent.Tests.Rest;
 /// <summary><c>POST /failsafe</c>, from the leader that asks to the member that answers.</summary>
 public class Consent
 {
-    private const string Question = """{"name":"n2","conn_url":"postgres://n2:5432/postgres","api_url":"http://n2:8008/patroni","slots":{"n2":67108960,"n3":7}}""";
+    private const string Question =
+        """{"name":"n2","conn_url":"postgres://n2:5432/postgres","api_url":"http://n2:8008/patroni","slots":{"n2":67108960,"n3":7}}""";
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     [Fact]
@@ -55,7 +56,14 @@ public class Consent
         await using var other = await MemberAsync(AcceptWhenBothAreAsked);
         using var peers = Peers.Patient();
         var answers = await peers.AskConsentAsync(
-            [new(new("n1"), $"http://127.0.0.1:{one.Port}/patroni"), new(new("n3"), $"http://127.0.0.1:{other.Port}/patroni")], Question, Patience, TestContext.Current.CancellationToken);
+            [
+                new(new("n1"), $"http://127.0.0.1:{one.Port}/patroni"),
+                new(new("n3"), $"http://127.0.0.1:{other.Port}/patroni"),
+            ],
+            Question,
+            Patience,
+            TestContext.Current.CancellationToken
+        );
         Assert.Equal(2, answers.Count(answer => answer.PromisedFor is not null));
     }
 
@@ -63,7 +71,10 @@ public class Consent
     public async Task Is_refused_with_the_reason_for_the_log()
     {
         await using var api = await MemberAsync(ticket => ticket.Refuse(500, "Running as a leader"));
-        Assert.Equal(new ConsentReading(new("n1"), null, "500 Running as a leader"), await AskAsync($"http://127.0.0.1:{api.Port}/patroni", Patience));
+        Assert.Equal(
+            new ConsentReading(new("n1"), null, "500 Running as a leader"),
+            await AskAsync($"http://127.0.0.1:{api.Port}/patroni", Patience)
+        );
     }
 
     [Fact]
@@ -78,7 +89,10 @@ public class Consent
     public async Task Of_who_does_not_answer_in_time_is_none()
     {
         await using var api = await MemberAsync();
-        Assert.Equal("no answer in time", (await AskAsync($"http://127.0.0.1:{api.Port}/patroni", TimeSpan.FromSeconds(0.2))).Detail);
+        Assert.Equal(
+            "no answer in time",
+            (await AskAsync($"http://127.0.0.1:{api.Port}/patroni", TimeSpan.FromSeconds(0.2))).Detail
+        );
         Assert.Null((await AskAsync("http://127.0.0.1:1/patroni", Patience)).PromisedFor);
         Assert.Null((await AskAsync("nonsense", Patience)).PromisedFor);
     }
@@ -97,7 +111,10 @@ public class Consent
     /// <param name="loop">What the loop does at once with what is asked; null: nobody looks into the mailbox.</param>
     private static async Task<RunningApi> MemberAsync(Action<Ticket>? loop = null)
     {
-        var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock).WithSettings(s => s with { Failsafe = true }), clock: new PatientClock());
+        var api = await RunningApi.StartAsync(
+            Nodes.Replica(RunningApi.Clock).WithSettings(s => s with { Failsafe = true }),
+            clock: new PatientClock()
+        );
         api.Mailbox.Posted += () => loop?.Invoke(api.Mailbox.Open()[0]);
         return api;
     }
@@ -105,6 +122,13 @@ public class Consent
     private static async Task<ConsentReading> AskAsync(string url, TimeSpan timeout)
     {
         using var peers = Peers.Patient();
-        return Assert.Single(await peers.AskConsentAsync([new PeerAddress(new("n1"), url)], Question, timeout, TestContext.Current.CancellationToken));
+        return Assert.Single(
+            await peers.AskConsentAsync(
+                [new PeerAddress(new("n1"), url)],
+                Question,
+                timeout,
+                TestContext.Current.CancellationToken
+            )
+        );
     }
 }

@@ -15,19 +15,23 @@ public class Documents
     [Fact]
     public async Task Of_a_primary_are_written_as_the_peer_writes_them()
     {
-        var node = Nodes.Primary(RunningApi.Clock).InDatacenter("\"dé1\"") with { PendingRestart = [new("wal_level", "replica", "logical")] };
+        var node = Nodes.Primary(RunningApi.Clock).InDatacenter("\"dé1\"") with
+        {
+            PendingRestart = [new("wal_level", "replica", "logical")],
+        };
         await using var api = await RunningApi.StartAsync(node);
         Assert.Equal(
             "{\"state\": \"running\", \"postmaster_start_time\": \"2026-01-31 12:00:00.375770+00:00\", \"role\": \"primary\", "
-            + "\"server_version\": 150018, \"xlog\": {\"location\": 67108960}, \"timeline\": 3, "
-            + "\"replication\": [{\"usename\": \"replicator\", \"application_name\": \"n2\", \"client_addr\": \"10.0.0.2\", "
-            + "\"state\": \"streaming\", \"sync_state\": \"async\", \"sync_priority\": 0}], \"dcs_last_seen\": 1769860802, "
-            + "\"tags\": {\"dc\": \"d\\u00e91\"}, \"database_system_identifier\": \"7710413840860529352\", \"pending_restart\": true, "
-            + "\"pending_restart_reason\": {\"wal_level\": {\"old_value\": \"replica\", \"new_value\": \"logical\"}}, "
-            + "\"patroni\": {\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}, "
-            + "\"haagent\": {\"version\": \"0.0.0\", \"rule\": \"P90\", \"reason\": \"no action. I am (n1), the leader with the lock\", "
-            + $"\"process\": \"{StatusDocument.ProcessId}\", \"cluster_timeline\": 0}}}}",
-            (await api.AskAsync("GET", "/")).Body);
+                + "\"server_version\": 150018, \"xlog\": {\"location\": 67108960}, \"timeline\": 3, "
+                + "\"replication\": [{\"usename\": \"replicator\", \"application_name\": \"n2\", \"client_addr\": \"10.0.0.2\", "
+                + "\"state\": \"streaming\", \"sync_state\": \"async\", \"sync_priority\": 0}], \"dcs_last_seen\": 1769860802, "
+                + "\"tags\": {\"dc\": \"d\\u00e91\"}, \"database_system_identifier\": \"7710413840860529352\", \"pending_restart\": true, "
+                + "\"pending_restart_reason\": {\"wal_level\": {\"old_value\": \"replica\", \"new_value\": \"logical\"}}, "
+                + "\"patroni\": {\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}, "
+                + "\"haagent\": {\"version\": \"0.0.0\", \"rule\": \"P90\", \"reason\": \"no action. I am (n1), the leader with the lock\", "
+                + $"\"process\": \"{StatusDocument.ProcessId}\", \"cluster_timeline\": 0}}}}",
+            (await api.AskAsync("GET", "/")).Body
+        );
     }
 
     [Fact]
@@ -37,33 +41,56 @@ public class Documents
         await using var api = await RunningApi.StartAsync(node);
         Assert.StartsWith(
             "{\"state\": \"running\", \"postmaster_start_time\": \"2026-01-31 12:00:00+00:00\", \"role\": \"replica\", "
-            + "\"server_version\": 150018, \"xlog\": {\"received_location\": 67108960, \"replayed_location\": 67108864, "
-            + "\"replayed_timestamp\": \"2026-01-31 12:00:01+00:00\", \"paused\": false}, \"quorum_standby\": true, \"timeline\": 3, "
-            + "\"replication_state\": \"streaming\", \"pause\": true, \"dcs_last_seen\": 1769860802, \"database_system_identifier\"",
-            (await api.AskAsync("GET", "/replica")).Body, StringComparison.Ordinal);
+                + "\"server_version\": 150018, \"xlog\": {\"received_location\": 67108960, \"replayed_location\": 67108864, "
+                + "\"replayed_timestamp\": \"2026-01-31 12:00:01+00:00\", \"paused\": false}, \"quorum_standby\": true, \"timeline\": 3, "
+                + "\"replication_state\": \"streaming\", \"pause\": true, \"dcs_last_seen\": 1769860802, \"database_system_identifier\"",
+            (await api.AskAsync("GET", "/replica")).Body,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Without_an_answer_of_the_server_leave_out_what_only_it_knows()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock).Unanswered() with { Cluster = null });
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock).Unanswered() with
+            {
+                Cluster = null,
+            }
+        );
         Assert.StartsWith(
             "{\"state\": \"unknown\", \"role\": \"primary\", \"cluster_unlocked\": true, \"dcs_last_seen\"",
-            (await api.AskAsync("GET", "/")).Body, StringComparison.Ordinal);
+            (await api.AskAsync("GET", "/")).Body,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Say_why_a_node_must_not_lead()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock) with { MayNotLead = "it has left the history" });
-        Assert.Contains("\"may_not_lead\": \"it has left the history\"", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Replica(RunningApi.Clock) with
+            {
+                MayNotLead = "it has left the history",
+            }
+        );
+        Assert.Contains(
+            "\"may_not_lead\": \"it has left the history\"",
+            (await api.AskAsync("GET", "/patroni")).Body,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Say_how_far_a_copy_is()
     {
         var node = Nodes.Replica(RunningApi.Clock);
-        await using var api = await RunningApi.StartAsync(node with { Postgres = node.Postgres with { Copied = new(12_345) } });
+        await using var api = await RunningApi.StartAsync(
+            node with
+            {
+                Postgres = node.Postgres with { Copied = new(12_345) },
+            }
+        );
         Assert.Contains("\"copied_bytes\": 12345", (await api.AskAsync("GET", "/")).Body, StringComparison.Ordinal);
     }
 
@@ -72,22 +99,37 @@ public class Documents
     {
         var node = Nodes.Primary(RunningApi.Clock) with { AreCommitsDelayed = true };
         await using var api = await RunningApi.StartAsync(node);
-        Assert.Contains("\"commits_wait\": \"no synchronous standby is there", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"commits_wait\": \"no synchronous standby is there",
+            (await api.AskAsync("GET", "/patroni")).Body,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Say_that_a_required_watchdog_device_cannot_be_used()
     {
-        var node = Nodes.Replica(RunningApi.Clock) with { Guard = GuardReading.Watching with { WatchdogProblem = "/dev/watchdog: Permission denied" } };
+        var node = Nodes.Replica(RunningApi.Clock) with
+        {
+            Guard = GuardReading.Watching with { WatchdogProblem = "/dev/watchdog: Permission denied" },
+        };
         await using var api = await RunningApi.StartAsync(node);
-        Assert.Contains(", \"watchdog_failed\": true, \"haagent\"", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
+        Assert.Contains(
+            ", \"watchdog_failed\": true, \"haagent\"",
+            (await api.AskAsync("GET", "/patroni")).Body,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Say_so_when_the_log_cannot_keep_up()
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), queued: 900, lost: 7);
-        Assert.Contains("\"logger_queue_size\": 900, \"logger_records_lost\": 7, \"haagent\"", (await api.AskAsync("GET", "/")).Body, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"logger_queue_size\": 900, \"logger_records_lost\": 7, \"haagent\"",
+            (await api.AskAsync("GET", "/")).Body,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -102,15 +144,28 @@ public class Documents
             [
                 new Member
                 {
-                    Name = new("n3"), State = "running", Role = "replica", ReplicationState = "streaming", Timeline = new(3),
-                    ConnUrl = "postgres://[fd00::3]:5433/postgres", ApiUrl = "http://[fd00::3]:8008/patroni",
-                    ReceiveLsn = new(0x4000060), ReplayLsn = new(0x4000000), Position = new(0x4000060),
+                    Name = new("n3"),
+                    State = "running",
+                    Role = "replica",
+                    ReplicationState = "streaming",
+                    Timeline = new(3),
+                    ConnUrl = "postgres://[fd00::3]:5433/postgres",
+                    ApiUrl = "http://[fd00::3]:8008/patroni",
+                    ReceiveLsn = new(0x4000060),
+                    ReplayLsn = new(0x4000000),
+                    Position = new(0x4000060),
                     Raw = "{\"state\":\"running\",\"tags\":{\"clonefrom\":true}}",
                 },
                 new Member
                 {
-                    Name = new("n2"), State = "running", Role = "primary", Timeline = new(3), ConnUrl = "postgres://10.0.0.2/postgres",
-                    ApiUrl = "http://10.0.0.2:8008/patroni", Position = new(0x4000060), Raw = "{\"state\":\"running\"}",
+                    Name = new("n2"),
+                    State = "running",
+                    Role = "primary",
+                    Timeline = new(3),
+                    ConnUrl = "postgres://10.0.0.2/postgres",
+                    ApiUrl = "http://10.0.0.2:8008/patroni",
+                    Position = new(0x4000060),
+                    Raw = "{\"state\":\"running\"}",
                 },
                 new Member { Name = new("n1"), Raw = "not json" },
             ],
@@ -118,29 +173,45 @@ public class Documents
         };
         Assert.Equal(
             "{\"members\": [{\"name\": \"n1\", \"role\": \"replica\", \"state\": \"\", \"api_url\": null, "
-            + "\"receive_lag\": \"unknown\", \"receive_lsn\": \"unknown\", \"replay_lag\": \"unknown\", \"replay_lsn\": \"unknown\", "
-            + "\"lag\": \"unknown\", \"lsn\": \"unknown\"}, "
-            + "{\"name\": \"n2\", \"role\": \"leader\", \"state\": \"running\", \"api_url\": \"http://10.0.0.2:8008/patroni\", "
-            + "\"host\": \"10.0.0.2\", \"port\": 5432, \"timeline\": 3}, "
-            + "{\"name\": \"n3\", \"role\": \"sync_standby\", \"state\": \"streaming\", \"api_url\": \"http://[fd00::3]:8008/patroni\", "
-            + "\"host\": \"fd00::3\", \"port\": 5433, \"timeline\": 3, \"tags\": {\"clonefrom\": true}, "
-            + "\"receive_lag\": 0, \"receive_lsn\": \"0/4000060\", \"replay_lag\": 96, \"replay_lsn\": \"0/4000000\", "
-            + "\"lag\": 0, \"lsn\": \"0/4000060\"}], \"pause\": true, "
-            + "\"scheduled_switchover\": {\"at\": \"2099-01-01T00:00:00+00:00\", \"from\": \"n2\", \"to\": \"n3\"}, \"scope\": \"demo\"}",
-            (await api.AskAsync("GET", "/cluster")).Body);
+                + "\"receive_lag\": \"unknown\", \"receive_lsn\": \"unknown\", \"replay_lag\": \"unknown\", \"replay_lsn\": \"unknown\", "
+                + "\"lag\": \"unknown\", \"lsn\": \"unknown\"}, "
+                + "{\"name\": \"n2\", \"role\": \"leader\", \"state\": \"running\", \"api_url\": \"http://10.0.0.2:8008/patroni\", "
+                + "\"host\": \"10.0.0.2\", \"port\": 5432, \"timeline\": 3}, "
+                + "{\"name\": \"n3\", \"role\": \"sync_standby\", \"state\": \"streaming\", \"api_url\": \"http://[fd00::3]:8008/patroni\", "
+                + "\"host\": \"fd00::3\", \"port\": 5433, \"timeline\": 3, \"tags\": {\"clonefrom\": true}, "
+                + "\"receive_lag\": 0, \"receive_lsn\": \"0/4000060\", \"replay_lag\": 96, \"replay_lsn\": \"0/4000000\", "
+                + "\"lag\": 0, \"lsn\": \"0/4000060\"}], \"pause\": true, "
+                + "\"scheduled_switchover\": {\"at\": \"2099-01-01T00:00:00+00:00\", \"from\": \"n2\", \"to\": \"n3\"}, \"scope\": \"demo\"}",
+            (await api.AskAsync("GET", "/cluster")).Body
+        );
     }
 
     [Fact]
     public async Task Of_the_cluster_tell_what_a_silent_store_said_last_while_that_is_recent()
     {
-        var node = Nodes.Replica(RunningApi.Clock).WithCluster(c => c with { Failsafe = ImmutableSortedDictionary<string, string>.Empty.Add("n1", "http://n1/patroni") });
+        var node = Nodes
+            .Replica(RunningApi.Clock)
+            .WithCluster(c =>
+                c with
+                {
+                    Failsafe = ImmutableSortedDictionary<string, string>.Empty.Add("n1", "http://n1/patroni"),
+                }
+            );
         await using var api = await RunningApi.StartAsync(node.StoreSilent(RunningApi.Clock));
         api.Store.IsSilent = true;
         Assert.Equal("{\"members\": [], \"scope\": \"demo\"}", (await api.AskAsync("GET", "/cluster")).Body);
         Assert.Equal("{\"ttl\": 30}", (await api.AskAsync("GET", "/config")).Body);
         Assert.Equal("[]", (await api.AskAsync("GET", "/history")).Body);
-        Assert.DoesNotContain("cluster_unlocked", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
-        Assert.Contains("patroni_cluster_unlocked{scope=\"demo\",name=\"n1\"} 0", (await api.AskAsync("GET", "/metrics")).Body, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "cluster_unlocked",
+            (await api.AskAsync("GET", "/patroni")).Body,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "patroni_cluster_unlocked{scope=\"demo\",name=\"n1\"} 0",
+            (await api.AskAsync("GET", "/metrics")).Body,
+            StringComparison.Ordinal
+        );
 
         api.Board.Publish(node.StoreSilent(RunningApi.Clock) with { LastClusterUntil = Instant.Zero });
         foreach (var path in (string[])["/cluster", "/config", "/history"])
@@ -149,7 +220,11 @@ public class Documents
             Assert.Equal((503, "The configuration store did not answer within 10 seconds"), (silent.Code, silent.Body));
         }
 
-        Assert.Contains("\"cluster_unlocked\": true", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"cluster_unlocked\": true",
+            (await api.AskAsync("GET", "/patroni")).Body,
+            StringComparison.Ordinal
+        );
         Assert.Equal(200, (await api.AskAsync("GET", "/failsafe")).Code); // it is for long outages
     }
 
@@ -159,7 +234,8 @@ public class Documents
         var node = Nodes.Replica(RunningApi.Clock).Unanswered() with { LastReplicationState = "streaming" };
         await using var api = await RunningApi.StartAsync(node);
         api.Server.Hangs = true;
-        const string Hangs = "{\"state\": \"unknown\", \"role\": \"replica\", \"replication_state\": \"streaming\", \"dcs_last_seen\"";
+        const string Hangs =
+            "{\"state\": \"unknown\", \"role\": \"replica\", \"replication_state\": \"streaming\", \"dcs_last_seen\"";
         foreach (var path in (string[])["/replica?replication_state=streaming", "/patroni"])
         {
             var answer = await api.AskAsync("GET", path);
@@ -185,8 +261,9 @@ public class Documents
         };
         Assert.Equal(
             "[[1, 25623960, \"no recovery target specified\"], "
-            + "[2, 25624344, \"no recovery target specified\", \"2026-01-31T12:00:00+00:00\", \"n2\"]]",
-            (await api.AskAsync("GET", "/history")).Body);
+                + "[2, 25624344, \"no recovery target specified\", \"2026-01-31T12:00:00+00:00\", \"n2\"]]",
+            (await api.AskAsync("GET", "/history")).Body
+        );
     }
 
     [Fact]
@@ -194,22 +271,47 @@ public class Documents
     {
         await using var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock));
         var text = (await api.AskAsync("GET", "/metrics")).Body;
-        var samples = text.Split('\n').Where(l => l.Length > 0 && l[0] != '#')
+        var samples = text.Split('\n')
+            .Where(l => l.Length > 0 && l[0] != '#')
             .Where(l => !l.StartsWith("haagent_", StringComparison.Ordinal))
-            .Select(l => l.Replace("{scope=\"demo\",name=\"n1\"}", "", StringComparison.Ordinal)).ToList();
+            .Select(l => l.Replace("{scope=\"demo\",name=\"n1\"}", "", StringComparison.Ordinal))
+            .ToList();
         Assert.Equal(
             [
-                "patroni_version 040104", "patroni_postgres_running 1", "patroni_postmaster_start_time 1769860800", "patroni_primary 0",
-                "patroni_xlog_location 0", "patroni_standby_leader 0", "patroni_replica 1", "patroni_sync_standby 0",
-                "patroni_quorum_standby 0", "patroni_xlog_received_location 67108960", "patroni_xlog_replayed_location 67108864",
-                "patroni_xlog_replayed_timestamp 1769860801", "patroni_xlog_paused 0", "patroni_postgres_streaming 1",
-                "patroni_postgres_in_archive_recovery 0", "patroni_postgres_server_version 150018", "patroni_cluster_unlocked 0",
-                "patroni_failsafe_mode_is_active 0", "patroni_failsafe_mode_enabled 0", "patroni_failsafe_member 0",
-                "patroni_postgres_timeline 3", "patroni_dcs_last_seen 1769860802", "patroni_pending_restart 0", "patroni_is_paused 0",
-                "patroni_postgres_state 5", "patroni_failover_priority 1",
+                "patroni_version 040104",
+                "patroni_postgres_running 1",
+                "patroni_postmaster_start_time 1769860800",
+                "patroni_primary 0",
+                "patroni_xlog_location 0",
+                "patroni_standby_leader 0",
+                "patroni_replica 1",
+                "patroni_sync_standby 0",
+                "patroni_quorum_standby 0",
+                "patroni_xlog_received_location 67108960",
+                "patroni_xlog_replayed_location 67108864",
+                "patroni_xlog_replayed_timestamp 1769860801",
+                "patroni_xlog_paused 0",
+                "patroni_postgres_streaming 1",
+                "patroni_postgres_in_archive_recovery 0",
+                "patroni_postgres_server_version 150018",
+                "patroni_cluster_unlocked 0",
+                "patroni_failsafe_mode_is_active 0",
+                "patroni_failsafe_mode_enabled 0",
+                "patroni_failsafe_member 0",
+                "patroni_postgres_timeline 3",
+                "patroni_dcs_last_seen 1769860802",
+                "patroni_pending_restart 0",
+                "patroni_is_paused 0",
+                "patroni_postgres_state 5",
+                "patroni_failover_priority 1",
             ],
-            samples);
-        Assert.Contains("# HELP patroni_postgres_state State of PostgreSQL as a number.\n# Values: 0=initdb, 1=initdb_failed, ", text, StringComparison.Ordinal);
+            samples
+        );
+        Assert.Contains(
+            "# HELP patroni_postgres_state State of PostgreSQL as a number.\n# Values: 0=initdb, 1=initdb_failed, ",
+            text,
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("\n", text, StringComparison.Ordinal);
     }
 

@@ -10,85 +10,277 @@ namespace HaAgent.Tests.Rest;
 public class Health_checks
 {
     private static readonly string[] Columns =
-        ["/primary", "/leader", "/standby-leader", "/replica", "/read-only", "/sync", "/async", "/quorum",
-         "/read-only-sync", "/read-only-quorum", "/health", "/readiness"];
+    [
+        "/primary",
+        "/leader",
+        "/standby-leader",
+        "/replica",
+        "/read-only",
+        "/sync",
+        "/async",
+        "/quorum",
+        "/read-only-sync",
+        "/read-only-quorum",
+        "/health",
+        "/readiness",
+    ];
 
     // Columns: P L SL R RO S AS Q ROS ROQ H Rd; + is 200, . is 503.
-    private static readonly (string Situation, string Codes, Func<TimeProvider, NodeStatus> Node, string Query)[] Matrix =
+    private static readonly (
+        string Situation,
+        string Codes,
+        Func<TimeProvider, NodeStatus> Node,
+        string Query
+    )[] Matrix =
     [
         ("primary, running, holds lock", "++..+...++++", Nodes.Primary, ""),
-        ("primary holding lock, crashed", "++..+...++.+",
-            c => Nodes.Primary(c).Unanswered() with { State = PostgresState.Crashed }, ""),
-        ("primary holding lock, starting", "++..+...++.+",
-            c => Nodes.Primary(c).Unanswered() with { State = PostgresState.Starting }, ""),
+        (
+            "primary holding lock, crashed",
+            "++..+...++.+",
+            c => Nodes.Primary(c).Unanswered() with { State = PostgresState.Crashed },
+            ""
+        ),
+        (
+            "primary holding lock, starting",
+            "++..+...++.+",
+            c => Nodes.Primary(c).Unanswered() with { State = PostgresState.Starting },
+            ""
+        ),
         ("primary holding lock, hangs", "++..+...++.+", c => Nodes.Primary(c).Unanswered(), ""),
-        ("bootstrapping", "............",
-            c => Nodes.Replica(c).Unanswered() with
-            {
-                State = PostgresState.InitializingNewCluster, Role = PostgresRole.Uninitialized, Cluster = Nodes.Cluster(NodeName.Nobody),
-            }, ""),
-        ("primary running, lock not held", "..........+.", c => Nodes.Primary(c) with { LeaderUntil = Instant.Zero }, ""),
-        ("promoting, holds the lock", "++.++.+.++++",
-            c => Nodes.Replica(c) with { LeaderUntil = Instant.Never, Role = PostgresRole.Promoted, Cluster = Nodes.Cluster(Nodes.Self) }, ""),
+        (
+            "bootstrapping",
+            "............",
+            c =>
+                Nodes.Replica(c).Unanswered() with
+                {
+                    State = PostgresState.InitializingNewCluster,
+                    Role = PostgresRole.Uninitialized,
+                    Cluster = Nodes.Cluster(NodeName.Nobody),
+                },
+            ""
+        ),
+        (
+            "primary running, lock not held",
+            "..........+.",
+            c => Nodes.Primary(c) with { LeaderUntil = Instant.Zero },
+            ""
+        ),
+        (
+            "promoting, holds the lock",
+            "++.++.+.++++",
+            c =>
+                Nodes.Replica(c) with
+                {
+                    LeaderUntil = Instant.Never,
+                    Role = PostgresRole.Promoted,
+                    Cluster = Nodes.Cluster(Nodes.Self),
+                },
+            ""
+        ),
         ("replica, streaming, asynchronous", "...++.+...++", Nodes.Replica, ""),
         ("replica, synchronous", "...+++..+.++", c => Nodes.Replica(c).InSync("on"), ""),
         ("replica, quorum member", "...++..+.+++", c => Nodes.Replica(c).InSync("quorum"), ""),
-        ("replica in archive recovery", "...++.+...+.",
-            c => Nodes.Replica(c).WithSql(s => s with { ReplicationState = "in archive recovery" }), ""),
-        ("replica in archive recovery, streaming asked for", "..........+.",
-            c => Nodes.Replica(c).WithSql(s => s with { ReplicationState = "in archive recovery" }), "?replication_state=streaming"),
-        ("replica beyond lag", "..........+.",
-            c => Nodes.Replica(c).WithSql(s => s with { Replayed = new(0x1000000) }), "?lag=1MB"),
+        (
+            "replica in archive recovery",
+            "...++.+...+.",
+            c => Nodes.Replica(c).WithSql(s => s with { ReplicationState = "in archive recovery" }),
+            ""
+        ),
+        (
+            "replica in archive recovery, streaming asked for",
+            "..........+.",
+            c => Nodes.Replica(c).WithSql(s => s with { ReplicationState = "in archive recovery" }),
+            "?replication_state=streaming"
+        ),
+        (
+            "replica beyond lag",
+            "..........+.",
+            c => Nodes.Replica(c).WithSql(s => s with { Replayed = new(0x1000000) }),
+            "?lag=1MB"
+        ),
         ("replica within lag", "...++.+...++", Nodes.Replica, "?lag=1MB"),
         ("replica, a lag that is no number is ignored", "...++.+...++", Nodes.Replica, "?lag=nonsense"),
-        ("replica, units are spelled as PostgreSQL does", "...++.+...++", c => Nodes.Replica(c).WithSql(s => s with { Replayed = new(0x4000000) }), "?lag=1b"),
+        (
+            "replica, units are spelled as PostgreSQL does",
+            "...++.+...++",
+            c => Nodes.Replica(c).WithSql(s => s with { Replayed = new(0x4000000) }),
+            "?lag=1b"
+        ),
         ("replica, nobody is ahead of the leader", "..........+.", Nodes.Replica, "?lag=-1"),
         ("replica, a state in other letters", "..........++", Nodes.Replica, "?replication_state=Streaming"),
         ("replica, a tag that it does not have", "...........+", Nodes.Replica, "?tag_dc=dc1"),
-        ("replica with noloadbalance", "..........++",
-            c => Nodes.Replica(c).WithSettings(s => s with { Tags = new() { NoLoadBalance = true, Json = "{\"noloadbalance\":true}" } }), ""),
-        ("replica with nofailover", "...++.+...++",
-            c => Nodes.Replica(c).WithSettings(s => s with { Tags = new() { NoFailover = true, Json = "{\"nofailover\":true}" } }), ""),
+        (
+            "replica with noloadbalance",
+            "..........++",
+            c =>
+                Nodes
+                    .Replica(c)
+                    .WithSettings(s =>
+                        s with
+                        {
+                            Tags = new() { NoLoadBalance = true, Json = "{\"noloadbalance\":true}" },
+                        }
+                    ),
+            ""
+        ),
+        (
+            "replica with nofailover",
+            "...++.+...++",
+            c =>
+                Nodes
+                    .Replica(c)
+                    .WithSettings(s =>
+                        s with
+                        {
+                            Tags = new() { NoFailover = true, Json = "{\"nofailover\":true}" },
+                        }
+                    ),
+            ""
+        ),
         ("replica, tag matches", "...++.+...++", c => Nodes.Replica(c).InDatacenter("\"dc1\""), "?tag_dc=dc1"),
         ("replica, tag does not match", "...........+", c => Nodes.Replica(c).InDatacenter("\"dc1\""), "?tag_dc=dc2"),
         ("replica, boolean tag", "...++.+...++", c => Nodes.Replica(c).InDatacenter("true"), "?tag_dc=true"),
         ("replica, tag missing", "...........+", Nodes.Replica, "?tag_dc=dc1"),
         ("primary, tag does not match", "++.........+", c => Nodes.Primary(c).InDatacenter("\"dc1\""), "?tag_dc=dc2"),
-        ("replica creating", "............",
-            c => Nodes.Replica(c).Unanswered() with { State = PostgresState.CreatingReplica, Role = PostgresRole.Uninitialized }, ""),
-        ("replica starting", "............", c => Nodes.Replica(c).Unanswered() with { State = PostgresState.Starting }, ""),
-        ("replica stopped", "............", c => Nodes.Replica(c).Unanswered() with { State = PostgresState.Stopped }, ""),
-        ("replica crashed", "............", c => Nodes.Replica(c).Unanswered() with { State = PostgresState.Crashed }, ""),
+        (
+            "replica creating",
+            "............",
+            c =>
+                Nodes.Replica(c).Unanswered() with
+                {
+                    State = PostgresState.CreatingReplica,
+                    Role = PostgresRole.Uninitialized,
+                },
+            ""
+        ),
+        (
+            "replica starting",
+            "............",
+            c => Nodes.Replica(c).Unanswered() with { State = PostgresState.Starting },
+            ""
+        ),
+        (
+            "replica stopped",
+            "............",
+            c => Nodes.Replica(c).Unanswered() with { State = PostgresState.Stopped },
+            ""
+        ),
+        (
+            "replica crashed",
+            "............",
+            c => Nodes.Replica(c).Unanswered() with { State = PostgresState.Crashed },
+            ""
+        ),
         ("replica hangs", "............", c => Nodes.Replica(c).Unanswered(), ""),
-        ("standby leader", ".++.+...++++",
-            c => Nodes.Replica(c).WithConfig("{\"standby_cluster\":{\"host\":\"a\"}}") with
-            {
-                Role = PostgresRole.StandbyLeader, LeaderUntil = Instant.Never,
-            }, ""),
-        ("paused, primary", "++..+...++++",
-            c => Nodes.Primary(c).WithSettings(s => s with { Pause = true }) with { LeaderUntil = Instant.Never }, ""),
-        ("paused, view lost, primary", "++..+.....+.",
-            c => Nodes.Primary(c).WithSettings(s => s with { Pause = true }) with { Cluster = null, LeaderUntil = Instant.Zero }, ""),
-        ("paused, view lost, replica", "...++.....++",
-            c => Nodes.Replica(c).WithSettings(s => s with { Pause = true }) with { Cluster = null }, ""),
+        (
+            "standby leader",
+            ".++.+...++++",
+            c =>
+                Nodes.Replica(c).WithConfig("{\"standby_cluster\":{\"host\":\"a\"}}") with
+                {
+                    Role = PostgresRole.StandbyLeader,
+                    LeaderUntil = Instant.Never,
+                },
+            ""
+        ),
+        (
+            "paused, primary",
+            "++..+...++++",
+            c => Nodes.Primary(c).WithSettings(s => s with { Pause = true }) with { LeaderUntil = Instant.Never },
+            ""
+        ),
+        (
+            "paused, view lost, primary",
+            "++..+.....+.",
+            c =>
+                Nodes.Primary(c).WithSettings(s => s with { Pause = true }) with
+                {
+                    Cluster = null,
+                    LeaderUntil = Instant.Zero,
+                },
+            ""
+        ),
+        (
+            "paused, view lost, replica",
+            "...++.....++",
+            c => Nodes.Replica(c).WithSettings(s => s with { Pause = true }) with { Cluster = null },
+            ""
+        ),
         ("store silent for a moment, primary", "++..+...++++", c => Nodes.Primary(c).StoreSilent(c), ""),
-        ("store silent for a moment, replica", "...++.+...++", c => Nodes.Replica(c).StoreSilent(c), "?replication_state=streaming"),
-        ("store silent for a moment, replica, synchronous", "...+++..+.++", c => Nodes.Replica(c).InSync("on").StoreSilent(c), ""),
-        ("store silent for a moment, replica, quorum member", "...++..+.+++", c => Nodes.Replica(c).InSync("quorum").StoreSilent(c), ""),
-        ("store silent for a moment, primary that has lost its lease", "..........+.",
-            c => Nodes.Primary(c).StoreSilent(c) with { LeaderUntil = Instant.Zero }, ""),
-        ("store silent for a moment, paused, primary past its lease", "++..+...+++.",
-            c => Nodes.Primary(c).WithSettings(s => s with { Pause = true }).StoreSilent(c) with { LeaderUntil = Instant.Zero }, ""),
+        (
+            "store silent for a moment, replica",
+            "...++.+...++",
+            c => Nodes.Replica(c).StoreSilent(c),
+            "?replication_state=streaming"
+        ),
+        (
+            "store silent for a moment, replica, synchronous",
+            "...+++..+.++",
+            c => Nodes.Replica(c).InSync("on").StoreSilent(c),
+            ""
+        ),
+        (
+            "store silent for a moment, replica, quorum member",
+            "...++..+.+++",
+            c => Nodes.Replica(c).InSync("quorum").StoreSilent(c),
+            ""
+        ),
+        (
+            "store silent for a moment, primary that has lost its lease",
+            "..........+.",
+            c => Nodes.Primary(c).StoreSilent(c) with { LeaderUntil = Instant.Zero },
+            ""
+        ),
+        (
+            "store silent for a moment, paused, primary past its lease",
+            "++..+...+++.",
+            c =>
+                Nodes.Primary(c).WithSettings(s => s with { Pause = true }).StoreSilent(c) with
+                {
+                    LeaderUntil = Instant.Zero,
+                },
+            ""
+        ),
         ("view lost, replica streaming", "...++.....++", c => Nodes.Replica(c) with { Cluster = null }, ""),
-        ("view lost, replica not streaming", "...++.....+.",
-            c => Nodes.Replica(c).WithSql(s => s with { ReplicationState = null, LatestEnd = Lsn.Unknown }) with { Cluster = null }, ""),
-        ("former primary, running read-only", "...++.....+.",
-            c => Nodes.Replica(c).WithSql(s => s with { ReplicationState = null, LatestEnd = Lsn.Unknown })
-                with { Cluster = null, Role = PostgresRole.Demoted }, ""),
-        ("lock just released, stopping", "............",
-            c => Nodes.Primary(c).Unanswered() with { LeaderUntil = Instant.Zero, State = PostgresState.Stopping }, ""),
-        ("primary whose status is out of date", "............", c => Nodes.Primary(c) with { ValidUntil = Instant.Zero }, ""),
-        ("replica whose status is out of date", "............", c => Nodes.Replica(c) with { ValidUntil = Instant.Zero }, ""),
+        (
+            "view lost, replica not streaming",
+            "...++.....+.",
+            c =>
+                Nodes.Replica(c).WithSql(s => s with { ReplicationState = null, LatestEnd = Lsn.Unknown }) with
+                {
+                    Cluster = null,
+                },
+            ""
+        ),
+        (
+            "former primary, running read-only",
+            "...++.....+.",
+            c =>
+                Nodes.Replica(c).WithSql(s => s with { ReplicationState = null, LatestEnd = Lsn.Unknown }) with
+                {
+                    Cluster = null,
+                    Role = PostgresRole.Demoted,
+                },
+            ""
+        ),
+        (
+            "lock just released, stopping",
+            "............",
+            c => Nodes.Primary(c).Unanswered() with { LeaderUntil = Instant.Zero, State = PostgresState.Stopping },
+            ""
+        ),
+        (
+            "primary whose status is out of date",
+            "............",
+            c => Nodes.Primary(c) with { ValidUntil = Instant.Zero },
+            ""
+        ),
+        (
+            "replica whose status is out of date",
+            "............",
+            c => Nodes.Replica(c) with { ValidUntil = Instant.Zero },
+            ""
+        ),
     ];
 
     [Fact]
@@ -129,7 +321,10 @@ public class Health_checks
     [InlineData("/read-only-synchronous", "/read-only-sync")]
     public async Task Know_the_other_spellings(string alias, string endpoint)
     {
-        foreach (var node in (Func<TimeProvider, NodeStatus>[])[Nodes.Primary, Nodes.Replica, c => Nodes.Replica(c).InSync("on")])
+        foreach (
+            var node in (Func<TimeProvider, NodeStatus>[])
+                [Nodes.Primary, Nodes.Replica, c => Nodes.Replica(c).InSync("on")]
+        )
         {
             await using var api = await RunningApi.StartAsync(node(RunningApi.Clock));
             Assert.Equal((await api.AskAsync("GET", endpoint)).Code, (await api.AskAsync("GET", alias)).Code);
@@ -140,7 +335,13 @@ public class Health_checks
     public async Task Stop_saying_primary_by_the_clock_alone_when_authority_ends() // S2
     {
         var clock = new ManualClock();
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(clock) with { LeaderUntil = Instant.Now(clock) + TimeSpan.FromMilliseconds(300) }, clock: clock);
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(clock) with
+            {
+                LeaderUntil = Instant.Now(clock) + TimeSpan.FromMilliseconds(300),
+            },
+            clock: clock
+        );
         clock.Advance(TimeSpan.FromMilliseconds(299));
         Assert.Equal(200, (await api.AskAsync("OPTIONS", "/primary")).Code);
         clock.Advance(TimeSpan.FromMilliseconds(1));
@@ -152,10 +353,24 @@ public class Health_checks
     public async Task Forget_by_the_clock_alone_what_a_silent_store_said_last()
     {
         var soon = Instant.Now(RunningApi.Clock) + TimeSpan.FromMilliseconds(300);
-        await using var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock).StoreSilent(RunningApi.Clock) with { LastClusterUntil = soon });
-        await Eventually.HoldsAsync("/async to turn 503", TimeSpan.FromSeconds(20), async () => (await api.AskAsync("OPTIONS", "/async")).Code == 503, TestContext.Current.CancellationToken);
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Replica(RunningApi.Clock).StoreSilent(RunningApi.Clock) with
+            {
+                LastClusterUntil = soon,
+            }
+        );
+        await Eventually.HoldsAsync(
+            "/async to turn 503",
+            TimeSpan.FromSeconds(20),
+            async () => (await api.AskAsync("OPTIONS", "/async")).Code == 503,
+            TestContext.Current.CancellationToken
+        );
         Assert.True(Instant.Now(RunningApi.Clock) >= soon);
-        Assert.Contains("\"cluster_unlocked\": true", (await api.AskAsync("GET", "/replica")).Body, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"cluster_unlocked\": true",
+            (await api.AskAsync("GET", "/replica")).Body,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -164,7 +379,11 @@ public class Health_checks
         await using var api = await RunningApi.StartAsync();
         var answer = await api.AskAsync("GET", "/health");
         Assert.Equal(503, answer.Code);
-        Assert.Contains("\"patroni\": {\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}", answer.Body, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"patroni\": {\"version\": \"4.1.4\", \"scope\": \"demo\", \"name\": \"n1\"}",
+            answer.Body,
+            StringComparison.Ordinal
+        );
         Assert.Equal(200, (await api.AskAsync("GET", "/liveness")).Code);
         Assert.Equal(503, (await api.AskAsync("GET", "/readiness")).Code);
     }
@@ -175,7 +394,12 @@ public class Health_checks
     [InlineData(false, false, -59, 200)]
     [InlineData(false, false, -61, 503)]
     [InlineData(true, true, -600, 200)]
-    public async Task Tell_liveness_by_the_plan_of_the_loop(bool paused, bool primary, int nextRunInSeconds, int expected)
+    public async Task Tell_liveness_by_the_plan_of_the_loop(
+        bool paused,
+        bool primary,
+        int nextRunInSeconds,
+        int expected
+    )
     {
         var clock = new ManualClock();
         clock.Advance(TimeSpan.FromHours(1));
@@ -205,9 +429,9 @@ public class Health_checks
 
 internal static class Situations
 {
-    public static NodeStatus InSync(this NodeStatus node, string mode) => node
-        .WithConfig($"{{\"synchronous_mode\":\"{mode}\"}}")
-        .WithCluster(c => c with { Sync = new(Nodes.Other, 1, ["N1"], new(3)) });
+    public static NodeStatus InSync(this NodeStatus node, string mode) =>
+        node.WithConfig($"{{\"synchronous_mode\":\"{mode}\"}}")
+            .WithCluster(c => c with { Sync = new(Nodes.Other, 1, ["N1"], new(3)) });
 
     public static NodeStatus InDatacenter(this NodeStatus node, string json) =>
         node.WithSettings(s => s with { Tags = new() { Json = $"{{\"dc\":{json}}}" } });

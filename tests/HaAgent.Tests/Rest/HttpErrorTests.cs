@@ -56,7 +56,8 @@ public sealed class HttpErrorTests : IDisposable
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         var answer = await api.SendRawAsync(
             "POST /reload?a=%C3%a4 HTTP/1.1\r\nHost: a\r\nX-Name: \u00c3\u00a4\r\nConnection: close\r\n"
-            + "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n");
+                + "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"
+        );
         Assert.Equal(202, answer.Code);
     }
 

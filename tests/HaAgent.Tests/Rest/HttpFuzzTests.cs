@@ -13,38 +13,93 @@ public class HttpFuzzTests
 
     // Endpoints that wait for the HA loop are left out: there is no loop here.
     private static readonly Gen<string> Route = Mostly(
-        "GET /primary", "GET /replica", "OPTIONS /", "HEAD /readiness", "GET /metrics", "GET /config", "GET /cluster",
-        "PATCH /config", "PUT /config", "POST /sigterm", "GET *", "CONNECT a:1", "GET http://[::1/x", "GET primary");
+        "GET /primary",
+        "GET /replica",
+        "OPTIONS /",
+        "HEAD /readiness",
+        "GET /metrics",
+        "GET /config",
+        "GET /cluster",
+        "PATCH /config",
+        "PUT /config",
+        "POST /sigterm",
+        "GET *",
+        "CONNECT a:1",
+        "GET http://[::1/x",
+        "GET primary"
+    );
 
     private static readonly Gen<string> Suffix = Mostly(
-        "", "", "", "?lag=1MB", "?lag=%", "?lag=1e999", "?lag=99999999999999999999TB", "?tag_%ff=%ud800", "/%00",
-        "/../..", ";a#b", "?" + new string('&', 9000), "?mode=\u00c3");
+        "",
+        "",
+        "",
+        "?lag=1MB",
+        "?lag=%",
+        "?lag=1e999",
+        "?lag=99999999999999999999TB",
+        "?tag_%ff=%ud800",
+        "/%00",
+        "/../..",
+        ";a#b",
+        "?" + new string('&', 9000),
+        "?mode=\u00c3"
+    );
 
     private static readonly Gen<string> Version = Mostly(" HTTP/1.1", " HTTP/1.1", " HTTP/1.0", " HTTP/1.0", " HTTP/2");
 
     private static readonly Gen<string> Length = Mostly(
-        "0", "2", "10", "10", "11", "-1", "+10", "0x10", "1048577", "2147483648", "9223372036854775808", "1, 1", "");
+        "0",
+        "2",
+        "10",
+        "10",
+        "11",
+        "-1",
+        "+10",
+        "0x10",
+        "1048577",
+        "2147483648",
+        "9223372036854775808",
+        "1, 1",
+        ""
+    );
 
     private static readonly Gen<string> Header = Gen.Frequency(
         (3, Length.Select(length => "Content-Length: " + length)),
         (2, Mostly("chunked", "chunked", "gzip, chunked", "identity").Select(value => "Transfer-Encoding: " + value)),
         (2, Mostly("a", "[::1]:1", "\u00ff", "a:b").Select(host => "Host: " + host)),
-        (3, Mostly("Expect: 100-continue", "Connection: Upgrade", "Connection: close", "Authorization: \u00ff", " a")));
+        (3, Mostly("Expect: 100-continue", "Connection: Upgrade", "Connection: close", "Authorization: \u00ff", " a"))
+    );
 
     private static readonly Gen<string> Body = Mostly(
-        "", "", "{\"ttl\":30}", "{\"ttl\":", "0\r\n\r\n", "2\r\n{}\r\n0\r\n\r\n", "2;x\n{}\r\n", "ffffffff\r\n",
-        "7fffffff\r\n{", "0\r\nA: \u00ff\r\n\r\n", "0\r\n:\r\n\r\n");
+        "",
+        "",
+        "{\"ttl\":30}",
+        "{\"ttl\":",
+        "0\r\n\r\n",
+        "2\r\n{}\r\n0\r\n\r\n",
+        "2;x\n{}\r\n",
+        "ffffffff\r\n",
+        "7fffffff\r\n{",
+        "0\r\nA: \u00ff\r\n\r\n",
+        "0\r\n:\r\n\r\n"
+    );
 
     private static readonly Gen<string> Request = Gen.Select(
-        Route, Suffix, Version, Header.Array[0, 3], Body,
+        Route,
+        Suffix,
+        Version,
+        Header.Array[0, 3],
+        Body,
         (route, suffix, version, headers, body) =>
-            $"{route}{suffix}{version}\r\nHost: a\r\n{string.Concat(headers.Select(line => line + "\r\n"))}\r\n{body}");
+            $"{route}{suffix}{version}\r\nHost: a\r\n{string.Concat(headers.Select(line => line + "\r\n"))}\r\n{body}"
+    );
 
     /// <summary>Up to three pipelined requests. A quarter of the inputs is truncated.</summary>
     private static readonly Gen<string> Input = Gen.Select(
         Request.Array[1, 3].Select(requests => string.Concat(requests)),
         Gen.Int[0, 400],
-        (text, percent) => text[..(text.Length * Math.Min(percent, 100) / 100)]);
+        (text, percent) => text[..(text.Length * Math.Min(percent, 100) / 100)]
+    );
 
     [Fact]
     public async Task NeverFailsInternally_ForAnyRequestBytes()

@@ -170,15 +170,17 @@ public sealed class HttpListenerTests : IDisposable
         using var scheduler = new RestScheduler();
         var (flood, check) = (new RestScheduler.Lane(), new RestScheduler.Lane());
         var order = new ConcurrentQueue<string>();
-        scheduler.NextTurn(lane: null, this).OnCompleted(() =>
-        {
-            Post(flood, "flood 1");
-            Post(flood, "flood 2");
-            Post(flood, "evicted");
-            Post(flood, "flood 3");
-            Post(check, "check");
-            scheduler.Expedite(flood, "evicted");
-        });
+        scheduler
+            .NextTurn(lane: null, this)
+            .OnCompleted(() =>
+            {
+                Post(flood, "flood 1");
+                Post(flood, "flood 2");
+                Post(flood, "evicted");
+                Post(flood, "flood 3");
+                Post(check, "check");
+                scheduler.Expedite(flood, "evicted");
+            });
 
         await Eventually.HoldsAsync("all work to run", Timeout, () => order.Count == 5, Stop);
         Assert.Equal(["flood 1", "evicted", "check", "flood 2", "flood 3"], order);

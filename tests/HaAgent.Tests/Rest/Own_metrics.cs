@@ -17,36 +17,71 @@ public class Own_metrics
             {
                 Cycles = DelayHistogram.Empty.With(TimeSpan.FromMilliseconds(2)),
                 Decisions = LoopFigures.None.Decisions.Add(ReasonId.Steady, 5).Add(ReasonId.RenewalDue, 4),
-                LastHandOver = [new(HandOverPhase.Elect, TimeSpan.FromMilliseconds(20)), new(HandOverPhase.Promote, TimeSpan.FromMilliseconds(71))],
+                LastHandOver =
+                [
+                    new(HandOverPhase.Elect, TimeSpan.FromMilliseconds(20)),
+                    new(HandOverPhase.Promote, TimeSpan.FromMilliseconds(71)),
+                ],
             },
         };
         await using var api = await RunningApi.StartAsync(node, queued: 3, lost: 7);
-        var samples = (await api.AskAsync("GET", "/metrics")).Body.Split('\n')
-            .Where(line => line.StartsWith("haagent_", StringComparison.Ordinal) && !line.Contains("_bucket{", StringComparison.Ordinal))
-            .Select(line => line.Replace("scope=\"demo\",name=\"n1\"", "", StringComparison.Ordinal).Replace("{}", "", StringComparison.Ordinal))
+        var samples = (await api.AskAsync("GET", "/metrics"))
+            .Body.Split('\n')
+            .Where(line =>
+                line.StartsWith("haagent_", StringComparison.Ordinal)
+                && !line.Contains("_bucket{", StringComparison.Ordinal)
+            )
+            .Select(line =>
+                line.Replace("scope=\"demo\",name=\"n1\"", "", StringComparison.Ordinal)
+                    .Replace("{}", "", StringComparison.Ordinal)
+            )
             .ToList();
-        Assert.InRange(double.Parse(samples[0].Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture), 200, 300);
+        Assert.InRange(
+            double.Parse(samples[0].Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture),
+            200,
+            300
+        );
         Assert.Equal(
             [
                 "haagent_lease_stall_seconds 0.012",
-                "haagent_lease_renewal_delay_seconds_sum 0.012", "haagent_lease_renewal_delay_seconds_count 1",
-                "haagent_lease_renewal_answer_seconds_sum 0", "haagent_lease_renewal_answer_seconds_count 0",
-                "haagent_dcs_round_trip_seconds_sum 0", "haagent_dcs_round_trip_seconds_count 0",
-                "haagent_guard_state 1", "haagent_invalid_settings 0", "haagent_unreadable_records 0",
-                "haagent_watchdog_state 0", "haagent_commits_delayed 0", "haagent_in_trouble 0",
-                "haagent_loop_seconds_sum 0.002", "haagent_loop_seconds_count 1", "haagent_internal_errors_total 0",
-                "haagent_decisions_total{,reason=\"RenewalDue\"} 4", "haagent_decisions_total{,reason=\"Steady\"} 5",
-                "haagent_last_handover_milliseconds{,phase=\"elect\"} 20", "haagent_last_handover_milliseconds{,phase=\"promote\"} 71",
-                "haagent_log_queue_length 3", "haagent_log_records_lost_total 7",
+                "haagent_lease_renewal_delay_seconds_sum 0.012",
+                "haagent_lease_renewal_delay_seconds_count 1",
+                "haagent_lease_renewal_answer_seconds_sum 0",
+                "haagent_lease_renewal_answer_seconds_count 0",
+                "haagent_dcs_round_trip_seconds_sum 0",
+                "haagent_dcs_round_trip_seconds_count 0",
+                "haagent_guard_state 1",
+                "haagent_invalid_settings 0",
+                "haagent_unreadable_records 0",
+                "haagent_watchdog_state 0",
+                "haagent_commits_delayed 0",
+                "haagent_in_trouble 0",
+                "haagent_loop_seconds_sum 0.002",
+                "haagent_loop_seconds_count 1",
+                "haagent_internal_errors_total 0",
+                "haagent_decisions_total{,reason=\"RenewalDue\"} 4",
+                "haagent_decisions_total{,reason=\"Steady\"} 5",
+                "haagent_last_handover_milliseconds{,phase=\"elect\"} 20",
+                "haagent_last_handover_milliseconds{,phase=\"promote\"} 71",
+                "haagent_log_queue_length 3",
+                "haagent_log_records_lost_total 7",
             ],
-            samples[1..]);
+            samples[1..]
+        );
     }
 
     [Fact]
     public async Task Tell_that_there_is_no_right_to_lead_or_one_without_an_end()
     {
         await AssertSampleAsync("haagent_authority_left_seconds", "0", Nodes.Replica(RunningApi.Clock));
-        await AssertSampleAsync("haagent_authority_left_seconds", "+Inf", Nodes.Primary(RunningApi.Clock) with { LeaderUntil = Instant.Never });
+        await AssertSampleAsync(
+            "haagent_authority_left_seconds",
+            "+Inf",
+            Nodes.Primary(RunningApi.Clock) with
+            {
+                LeaderUntil = Instant.Never,
+            }
+        );
     }
 
     [Theory]
@@ -54,26 +89,42 @@ public class Own_metrics
     [InlineData(false, false, false, "1")]
     [InlineData(false, true, false, "2")]
     [InlineData(true, true, false, "3")]
-    public Task Number_what_the_guard_does(bool fired, bool missing, bool off, string state) => AssertSampleAsync(
-        "haagent_guard_state",
-        state,
-        Nodes.Replica(RunningApi.Clock) with { Guard = new GuardReading(fired, NothingRuns: false, missing ? Instant.Zero : null) { IsOff = off } });
+    public Task Number_what_the_guard_does(bool fired, bool missing, bool off, string state) =>
+        AssertSampleAsync(
+            "haagent_guard_state",
+            state,
+            Nodes.Replica(RunningApi.Clock) with
+            {
+                Guard = new GuardReading(fired, NothingRuns: false, missing ? Instant.Zero : null) { IsOff = off },
+            }
+        );
 
     [Theory]
     [InlineData(false, null, "0")]
     [InlineData(true, null, "1")]
     [InlineData(false, "/dev/watchdog: No such file or directory", "2")]
-    public Task Number_what_the_watchdog_device_does(bool active, string? problem, string state) => AssertSampleAsync(
-        "haagent_watchdog_state",
-        state,
-        Nodes.Replica(RunningApi.Clock) with { Guard = GuardReading.Watching with { IsHostWatched = active, WatchdogProblem = problem } });
+    public Task Number_what_the_watchdog_device_does(bool active, string? problem, string state) =>
+        AssertSampleAsync(
+            "haagent_watchdog_state",
+            state,
+            Nodes.Replica(RunningApi.Clock) with
+            {
+                Guard = GuardReading.Watching with { IsHostWatched = active, WatchdogProblem = problem },
+            }
+        );
 
     [Fact]
     public async Task Count_late_renewals_as_a_histogram_of_Prometheus()
     {
-        var delays = new[] { 0.2, 12, 700, 9000 }.Aggregate(
-            DelayHistogram.Empty, (all, late) => all.With(TimeSpan.FromMilliseconds(late)));
-        await using var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock) with { RenewalDelays = delays });
+        var delays = new[] { 0.2, 12, 700, 9000 }.Aggregate(DelayHistogram.Empty, (all, late) =>
+            all.With(TimeSpan.FromMilliseconds(late))
+        );
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Replica(RunningApi.Clock) with
+            {
+                RenewalDelays = delays,
+            }
+        );
         var text = (await api.AskAsync("GET", "/metrics")).Body;
         Assert.Contains(
             """
@@ -96,15 +147,28 @@ public class Own_metrics
 
             """,
             text,
-            StringComparison.Ordinal);
-        Assert.Contains("\nhaagent_lease_stall_seconds{scope=\"demo\",name=\"n1\"} 9\n", text, StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "\nhaagent_lease_stall_seconds{scope=\"demo\",name=\"n1\"} 9\n",
+            text,
+            StringComparison.Ordinal
+        );
         Assert.Contains("# TYPE haagent_lease_renewal_answer_seconds histogram\n", text, StringComparison.Ordinal);
-        Assert.Contains("haagent_lease_renewal_answer_seconds_count{scope=\"demo\",name=\"n1\"} 0\n", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "haagent_lease_renewal_answer_seconds_count{scope=\"demo\",name=\"n1\"} 0\n",
+            text,
+            StringComparison.Ordinal
+        );
     }
 
     private static async Task AssertSampleAsync(string metric, string value, NodeStatus node)
     {
         await using var api = await RunningApi.StartAsync(node);
-        Assert.Contains($"\n{metric}{{scope=\"demo\",name=\"n1\"}} {value}\n", (await api.AskAsync("GET", "/metrics")).Body, StringComparison.Ordinal);
+        Assert.Contains(
+            $"\n{metric}{{scope=\"demo\",name=\"n1\"}} {value}\n",
+            (await api.AskAsync("GET", "/metrics")).Body,
+            StringComparison.Ordinal
+        );
     }
 }

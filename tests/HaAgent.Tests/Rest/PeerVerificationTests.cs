@@ -70,7 +70,10 @@ public sealed class PeerVerificationTests : IDisposable
     {
         var shared = SelfSigned();
         await File.WriteAllTextAsync(
-            _files.Authority, shared.ExportCertificatePem(), TestContext.Current.CancellationToken);
+            _files.Authority,
+            shared.ExportCertificatePem(),
+            TestContext.Current.CancellationToken
+        );
         using var peers = Peers.Patient(Read("ctl: {cacert: CA, AUTH}"));
         Assert.Contains(Authorized, await RequestsAsync(peers, shared));
     }
@@ -104,8 +107,10 @@ public sealed class PeerVerificationTests : IDisposable
     private static X509Certificate2 SelfSigned()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        return new CertificateRequest("CN=elsewhere", key, HashAlgorithmName.SHA256)
-            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        return new CertificateRequest("CN=elsewhere", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            DateTimeOffset.UtcNow.AddDays(1)
+        );
     }
 
     /// <summary>Makes each kind of request to a server that redirects to itself, and returns what arrived.</summary>
@@ -131,7 +136,11 @@ public sealed class PeerVerificationTests : IDisposable
     }
 
     private static async Task ServeAsync(
-        TcpListener listener, X509Certificate2? certificate, ConcurrentQueue<string> requests, CancellationToken stop)
+        TcpListener listener,
+        X509Certificate2? certificate,
+        ConcurrentQueue<string> requests,
+        CancellationToken stop
+    )
     {
         while (true)
         {

@@ -33,11 +33,18 @@ public class Peer_answers
         var began = RunningApi.Clock.GetTimestamp();
         var answers = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => api.AskAsync("GET", "/patroni")));
         var took = RunningApi.Clock.GetElapsedTime(began);
-        TestContext.Current.TestOutputHelper?.WriteLine($"20 answers of a hung server took {took.TotalMilliseconds:0} ms");
-        Assert.True(clock.Limits.Max() < TimeSpan.FromSeconds(2), $"the others wait 2 s, and this member waits {clock.Limits.Max()} for its server");
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"20 answers of a hung server took {took.TotalMilliseconds:0} ms"
+        );
+        Assert.True(
+            clock.Limits.Max() < TimeSpan.FromSeconds(2),
+            $"the others wait 2 s, and this member waits {clock.Limits.Max()} for its server"
+        );
         Assert.All(answers, a => Assert.Equal(200, a.Code));
         Assert.All(answers, a => Assert.DoesNotContain("xlog", a.Body, StringComparison.Ordinal));
-        Assert.All(answers, a => Assert.StartsWith("{\"state\": \"unknown\", \"role\": \"primary\"", a.Body, StringComparison.Ordinal));
+        Assert.All(answers, a =>
+            Assert.StartsWith("{\"state\": \"unknown\", \"role\": \"primary\"", a.Body, StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -63,7 +70,13 @@ public class Peer_answers
     [Fact]
     public async Task Of_an_agent_whose_loop_hangs_have_no_position()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock) with { ValidUntil = Instant.Zero }, clock: new PatientClock());
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock) with
+            {
+                ValidUntil = Instant.Zero,
+            },
+            clock: new PatientClock()
+        );
         Assert.DoesNotContain("xlog", (await api.AskAsync("GET", "/patroni")).Body, StringComparison.Ordinal);
     }
 
@@ -72,9 +85,18 @@ public class Peer_answers
     {
         foreach (var withholds in (bool[])[true, false])
         {
-            await using var api = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock) with { WithholdsPosition = withholds }, clock: new PatientClock());
+            await using var api = await RunningApi.StartAsync(
+                Nodes.Replica(RunningApi.Clock) with
+                {
+                    WithholdsPosition = withholds,
+                },
+                clock: new PatientClock()
+            );
             api.Server.IsReplica = true;
-            Assert.Equal(!withholds, (await api.AskAsync("GET", "/patroni")).Body.Contains("xlog", StringComparison.Ordinal));
+            Assert.Equal(
+                !withholds,
+                (await api.AskAsync("GET", "/patroni")).Body.Contains("xlog", StringComparison.Ordinal)
+            );
         }
     }
 
@@ -82,24 +104,34 @@ public class Peer_answers
     [Fact]
     public async Task Of_a_peer_that_resets_every_connection_at_once_are_silent()
     {
-        using var resetting = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { LingerState = new(true, 0) };
+        using var resetting = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            LingerState = new(true, 0),
+        };
         resetting.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         resetting.Listen(512);
         var port = ((IPEndPoint)resetting.LocalEndPoint!).Port; // it is bound
         using var ended = new CancellationTokenSource();
-        var accepting = Task.Run(async () =>
-        {
-            while (true) // until it is cancelled
+        var accepting = Task.Run(
+            async () =>
             {
-                using var accepted = await resetting.AcceptAsync(ended.Token);
-                accepted.LingerState = new(true, 0);
-            }
-        }, TestContext.Current.CancellationToken);
+                while (true) // until it is cancelled
+                {
+                    using var accepted = await resetting.AcceptAsync(ended.Token);
+                    accepted.LingerState = new(true, 0);
+                }
+            },
+            TestContext.Current.CancellationToken
+        );
 
         using var peers = Peers.Patient();
         for (var round = 0; round < 100; round++)
         {
-            var readings = await peers.AskAsync([.. Enumerable.Range(0, 20).Select(_ => new PeerAddress(new("b"), Url(port)))], Patience, TestContext.Current.CancellationToken);
+            var readings = await peers.AskAsync(
+                [.. Enumerable.Range(0, 20).Select(_ => new PeerAddress(new("b"), Url(port)))],
+                Patience,
+                TestContext.Current.CancellationToken
+            );
             Assert.All(readings, reading => Assert.IsType<PeerAnswer.Unreachable>(reading.Answer));
         }
 
@@ -110,7 +142,10 @@ public class Peer_answers
     [Fact]
     public async Task Are_collected_from_all_peers_at_once_in_the_order_asked()
     {
-        await using var primary = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: new PatientClock());
+        await using var primary = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            clock: new PatientClock()
+        );
         await using var hung = await RunningApi.StartAsync(Nodes.Replica(RunningApi.Clock));
         hung.Server.Hangs = true;
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -130,7 +165,8 @@ public class Peer_answers
                 new(new("e"), "not a url"),
             ],
             Patience,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         var took = RunningApi.Clock.GetElapsedTime(began);
         Assert.Equal(["a", "b", "c", "d", "e"], readings.Select(r => r.Name.Value));
         var answered = Assert.IsType<PeerAnswer.Answered>(readings[0].Answer);
@@ -139,8 +175,11 @@ public class Peer_answers
         Assert.Equal((3u, "running", "primary"), (answered.Timeline.Value, answered.State, answered.Role));
         Assert.Equal(
             [PeerSilence.NoPosition, PeerSilence.TimedOut, PeerSilence.Refused, PeerSilence.TimedOut],
-            readings[1..].Select(r => Assert.IsType<PeerAnswer.Unreachable>(r.Answer).Why));
-        TestContext.Current.TestOutputHelper?.WriteLine($"five peers, one of them silent: {took.TotalMilliseconds:0} ms");
+            readings[1..].Select(r => Assert.IsType<PeerAnswer.Unreachable>(r.Answer).Why)
+        );
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"five peers, one of them silent: {took.TotalMilliseconds:0} ms"
+        );
     }
 
     [Fact]
@@ -159,7 +198,11 @@ public class Peer_answers
         {
             var stop = TestContext.Current.CancellationToken;
             var asking = peers.AskConsentAsync(
-                [new(new("b"), Url(((IPEndPoint)peer.LocalEndpoint).Port))], "{}", Patience, stop);
+                [new(new("b"), Url(((IPEndPoint)peer.LocalEndpoint).Port))],
+                "{}",
+                Patience,
+                stop
+            );
             using var connection = await peer.AcceptTcpClientAsync(stop);
             using var reader = new StreamReader(connection.GetStream());
             string? found = null;
@@ -168,7 +211,9 @@ public class Peer_answers
                 found = line.StartsWith("Authorization: ", StringComparison.Ordinal) ? line.Split(' ', 2)[1] : found;
             }
 
-            await connection.GetStream().WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray(), stop);
+            await connection
+                .GetStream()
+                .WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray(), stop);
             await asking;
             return found;
         }
@@ -177,24 +222,44 @@ public class Peer_answers
     [Fact]
     public void Are_read_as_a_peer_writes_them()
     {
-        var replica = Assert.IsType<PeerAnswer.Answered>(PeerAnswerReader.Read(
-            """
+        var replica = Assert.IsType<PeerAnswer.Answered>(
+            PeerAnswerReader.Read(
+                """
             {"state": "running", "role": "replica", "server_version": 160004, "xlog": {"received_location": 100,
              "replayed_location": 300, "replayed_timestamp": null, "paused": false}, "timeline": 4, "watchdog_failed": true,
              "tags": {"nofailover": false, "failover_priority": "7"}, "patroni": {"version": "4.1.4"}}
-            """u8.ToArray()));
-        Assert.Equal((true, new Lsn(300), new Timeline(4), true), (replica.InRecovery, replica.Position, replica.Timeline, replica.WatchdogFailed));
+            """u8.ToArray()
+            )
+        );
+        Assert.Equal(
+            (true, new Lsn(300), new Timeline(4), true),
+            (replica.InRecovery, replica.Position, replica.Timeline, replica.WatchdogFailed)
+        );
         Assert.Equal((false, 7), (replica.Tags.NoFailover, replica.Tags.FailoverPriority));
         Assert.False(replica.ReplayPaused);
-        Assert.True(((PeerAnswer.Answered)PeerAnswerReader.Read("""{"role": "replica", "xlog": {"received_location": 100, "paused": true}}"""u8.ToArray())).ReplayPaused);
+        Assert.True(
+            (
+                (PeerAnswer.Answered)
+                    PeerAnswerReader.Read(
+                        """{"role": "replica", "xlog": {"received_location": 100, "paused": true}}"""u8.ToArray()
+                    )
+            ).ReplayPaused
+        );
         Assert.False(replica.ReplaysOwnWal || replica.HasMoreToReplay);
-        Assert.True(PeerAnswerReader.Read(
-            """{"role": "replica", "xlog": {"received_location": 90, "replayed_location": 80, "replays_own_wal": true}}"""u8.ToArray())
-            is PeerAnswer.Answered { ReplaysOwnWal: true, HasMoreToReplay: true });
-        var old = Assert.IsType<PeerAnswer.Answered>(PeerAnswerReader.Read("{\"role\": \"master\", \"wal\": {}}"u8.ToArray()));
+        Assert.True(
+            PeerAnswerReader.Read(
+                """{"role": "replica", "xlog": {"received_location": 90, "replayed_location": 80, "replays_own_wal": true}}"""u8.ToArray()
+            )
+                is PeerAnswer.Answered { ReplaysOwnWal: true, HasMoreToReplay: true }
+        );
+        var old = Assert.IsType<PeerAnswer.Answered>(
+            PeerAnswerReader.Read("{\"role\": \"master\", \"wal\": {}}"u8.ToArray())
+        );
         Assert.False(old.InRecovery);
         Assert.Equal(
-            new PeerAnswer.Unreachable(PeerSilence.NoPosition), PeerAnswerReader.Read("{\"state\": \"running\", \"role\": \"replica\"}"u8.ToArray()));
+            new PeerAnswer.Unreachable(PeerSilence.NoPosition),
+            PeerAnswerReader.Read("{\"state\": \"running\", \"role\": \"replica\"}"u8.ToArray())
+        );
         Assert.Equal(new PeerAnswer.Unreachable(PeerSilence.TimedOut), PeerAnswerReader.Read("<html>"u8.ToArray()));
     }
 

@@ -49,7 +49,10 @@ public sealed class Peer_answers_under_TLS : IDisposable
     [Fact]
     public async Task Are_not_taken_from_a_stranger_by_who_has_a_certificate()
     {
-        await using var api = await StartAsync(ClientVerification.None, TestCertificates.Create(Path.Combine(_folder.Path, "foreign")));
+        await using var api = await StartAsync(
+            ClientVerification.None,
+            TestCertificates.Create(Path.Combine(_folder.Path, "foreign"))
+        );
         Assert.Equal(AliveButUnheard, await AskAsync(api, Own()));
     }
 
@@ -59,10 +62,20 @@ public sealed class Peer_answers_under_TLS : IDisposable
     {
         await using var api = await StartAsync(ClientVerification.Required, _files);
         using var log = new WrittenLog();
-        using var peers = Peers.Patient(Own() with { CaCertificateFile = TestCertificates.Create(Path.Combine(_folder.Path, "foreign")).Authority }, log);
+        using var peers = Peers.Patient(
+            Own() with
+            {
+                CaCertificateFile = TestCertificates.Create(Path.Combine(_folder.Path, "foreign")).Authority,
+            },
+            log
+        );
         var cluster = ClusterState.Empty with
         {
-            Members = [new Member { Name = new("b"), ApiUrl = Url(api) }, new Member { Name = Nodes.Self, ApiUrl = $"https://127.0.0.1:{Ports.Lease()}/patroni" }],
+            Members =
+            [
+                new Member { Name = new("b"), ApiUrl = Url(api) },
+                new Member { Name = Nodes.Self, ApiUrl = $"https://127.0.0.1:{Ports.Lease()}/patroni" },
+            ],
         };
         peers.LookAfter(cluster, Nodes.Self);
         await HasSaidAsync(LogLevel.Error, 1);
@@ -77,13 +90,22 @@ public sealed class Peer_answers_under_TLS : IDisposable
         peers.Use(new CtlOptions());
         peers.LookAfter(cluster, Nodes.Self);
         await HasSaidAsync(LogLevel.Error, 2);
-        Assert.Contains("it may want another certificate than ctl.certfile", log.Of(LogLevel.Error)[1], StringComparison.Ordinal);
+        Assert.Contains(
+            "it may want another certificate than ctl.certfile",
+            log.Of(LogLevel.Error)[1],
+            StringComparison.Ordinal
+        );
 
         peers.Use(Own());
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, peers));
 
-        Task HasSaidAsync(LogLevel level, int count) => Eventually.HoldsAsync(
-            $"{count} lines of {level}", TimeSpan.FromSeconds(20), () => log.Of(level).Length == count, TestContext.Current.CancellationToken);
+        Task HasSaidAsync(LogLevel level, int count) =>
+            Eventually.HoldsAsync(
+                $"{count} lines of {level}",
+                TimeSpan.FromSeconds(20),
+                () => log.Of(level).Length == count,
+                TestContext.Current.CancellationToken
+            );
     }
 
     /// <summary>A certificate names where its issuer's can be fetched. An agent that tried to would hear the answer too late.</summary>
@@ -95,15 +117,30 @@ public sealed class Peer_answers_under_TLS : IDisposable
         var url = $"http://127.0.0.1:{((IPEndPoint)elsewhere.LocalEndpoint).Port}/issuer.crt";
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=db1", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509AuthorityInformationAccessExtension(ocspUris: [url], caIssuersUris: [url]));
-        using var issuer = new CertificateRequest("CN=unknown", key, HashAlgorithmName.SHA256) { CertificateExtensions = { new X509BasicConstraintsExtension(true, false, 0, true) } }
-            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        request.CertificateExtensions.Add(
+            new X509AuthorityInformationAccessExtension(ocspUris: [url], caIssuersUris: [url])
+        );
+        using var issuer = new CertificateRequest("CN=unknown", key, HashAlgorithmName.SHA256)
+        {
+            CertificateExtensions = { new X509BasicConstraintsExtension(true, false, 0, true) },
+        }.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
         using var certificate = request.Create(issuer, issuer.NotBefore, issuer.NotAfter, [1, 2, 3]);
         var file = Path.Combine(_folder.Path, "fetch.crt");
-        await File.WriteAllTextAsync(file, certificate.ExportCertificatePem() + "\n" + key.ExportPkcs8PrivateKeyPem(), TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(
+            file,
+            certificate.ExportCertificatePem() + "\n" + key.ExportPkcs8PrivateKeyPem(),
+            TestContext.Current.CancellationToken
+        );
 
         var tls = new RestTlsOptions(file, null, null, _files.Authority, null, ClientVerification.Optional);
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls }, clock: new PatientClock());
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            RunningApi.Options with
+            {
+                Tls = tls,
+            },
+            clock: new PatientClock()
+        );
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, new CtlOptions()));
         Assert.Equal(AliveButUnheard, await AskAsync(api, Own())); // it verifies, and knows no such issuer
 
@@ -112,7 +149,13 @@ public sealed class Peer_answers_under_TLS : IDisposable
         await File.WriteAllTextAsync(authority, issuer.ExportCertificatePem(), TestContext.Current.CancellationToken);
         var trusting = new CtlOptions { CertificateFile = file, CaCertificateFile = authority };
         Assert.Equal(AliveButUnheard, await AskAsync(api, trusting));
-        await api.Api.ApplyAsync(RunningApi.Options with { Tls = tls with { VerifyClient = ClientVerification.None } }, TestContext.Current.CancellationToken);
+        await api.Api.ApplyAsync(
+            RunningApi.Options with
+            {
+                Tls = tls with { VerifyClient = ClientVerification.None },
+            },
+            TestContext.Current.CancellationToken
+        );
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, trusting));
         Assert.False(elsewhere.Pending(), "something was fetched");
     }
@@ -125,21 +168,28 @@ public sealed class Peer_answers_under_TLS : IDisposable
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
         Assert.Equal(
             ApiAnswer.ThisProcess, // it is this very process
-            await peers.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
+            await peers.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop)
+        );
         Assert.Equal(
             ApiAnswer.Refused,
-            await peers.IdentifyAsync(new($"https://127.0.0.1:{Ports.Lease()}/patroni"), patience, stop));
+            await peers.IdentifyAsync(new($"https://127.0.0.1:{Ports.Lease()}/patroni"), patience, stop)
+        );
 
-        await using var stranger = await StartAsync(ClientVerification.None, TestCertificates.Create(Path.Combine(_folder.Path, "foreign")));
+        await using var stranger = await StartAsync(
+            ClientVerification.None,
+            TestCertificates.Create(Path.Combine(_folder.Path, "foreign"))
+        );
         Assert.Equal(
             ApiAnswer.Unidentified,
-            await peers.IdentifyAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop));
+            await peers.IdentifyAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop)
+        );
 
         // A namesake that refuses this host's certificate is there all the same.
         using var unarmed = Peers.Patient();
         Assert.Equal(
             ApiAnswer.Unidentified,
-            await unarmed.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop));
+            await unarmed.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop)
+        );
     }
 
     /// <summary>A proxy in front of a host that is gone. What it accepts says nothing of who is behind it.</summary>
@@ -149,18 +199,24 @@ public sealed class Peer_answers_under_TLS : IDisposable
         using var proxy = new TcpListener(IPAddress.Loopback, 0);
         proxy.Start();
         using var ended = new CancellationTokenSource();
-        var accepting = Task.Run(async () =>
-        {
-            while (true)
+        var accepting = Task.Run(
+            async () =>
             {
-                (await proxy.AcceptTcpClientAsync(ended.Token)).Dispose();
-            }
-        }, TestContext.Current.CancellationToken);
+                while (true)
+                {
+                    (await proxy.AcceptTcpClientAsync(ended.Token)).Dispose();
+                }
+            },
+            TestContext.Current.CancellationToken
+        );
         var url = $"https://127.0.0.1:{((IPEndPoint)proxy.LocalEndpoint).Port}/patroni";
         using var peers = Peers.Patient(Own());
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
         Assert.Equal(ApiAnswer.None, await peers.IdentifyAsync(new(url), patience, stop));
-        Assert.Equal(new PeerAnswer.Unreachable(PeerSilence.TimedOut), (await peers.AskAsync([new(new("b"), url)], patience, stop))[0].Answer);
+        Assert.Equal(
+            new PeerAnswer.Unreachable(PeerSilence.TimedOut),
+            (await peers.AskAsync([new(new("b"), url)], patience, stop))[0].Answer
+        );
         await ended.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => accepting);
     }
@@ -173,20 +229,32 @@ public sealed class Peer_answers_under_TLS : IDisposable
 
     private static async Task<PeerAnswer> AskAsync(RunningApi api, PeersOverHttp peers)
     {
-        return (await peers.AskAsync([new(new("b"), Url(api))], TimeSpan.FromSeconds(10), TestContext.Current.CancellationToken))[0].Answer;
+        return (
+            await peers.AskAsync(
+                [new(new("b"), Url(api))],
+                TimeSpan.FromSeconds(10),
+                TestContext.Current.CancellationToken
+            )
+        )[0].Answer;
     }
 
     private static string Url(RunningApi api) => $"https://127.0.0.1:{api.Port}/patroni";
 
-    private static Task<RunningApi> StartAsync(ClientVerification verification, TestCertificates files) => RunningApi.StartAsync(
-        Nodes.Primary(RunningApi.Clock),
-        RunningApi.Options with { Tls = new(files.ServerCertificate, files.ServerKey, null, files.Authority, null, verification) },
-        clock: new PatientClock());
+    private static Task<RunningApi> StartAsync(ClientVerification verification, TestCertificates files) =>
+        RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            RunningApi.Options with
+            {
+                Tls = new(files.ServerCertificate, files.ServerKey, null, files.Authority, null, verification),
+            },
+            clock: new PatientClock()
+        );
 
-    private CtlOptions Own() => new()
-    {
-        CertificateFile = _files.ClientCertificate,
-        KeyFile = _files.ClientKey,
-        CaCertificateFile = _files.Authority,
-    };
+    private CtlOptions Own() =>
+        new()
+        {
+            CertificateFile = _files.ClientCertificate,
+            KeyFile = _files.ClientKey,
+            CaCertificateFile = _files.Authority,
+        };
 }

@@ -18,63 +18,74 @@ public class RequestFuzzTests
 {
     private static readonly DateTimeOffset Now = new(2026, 11, 21, 3, 0, 0, TimeSpan.Zero);
 
-    private static readonly Gen<string> Time =
-        Gen.OneOf(HostileInput.Words("2099-01-01T03:00Z"), HostileInput.Date.Select(HostileInput.Quote));
+    private static readonly Gen<string> Time = Gen.OneOf(
+        HostileInput.Words("2099-01-01T03:00Z"),
+        HostileInput.Date.Select(HostileInput.Quote)
+    );
 
     private static readonly Gen<string> Switchover = HostileInput.Object(
         ("leader", HostileInput.Words("a")),
         ("candidate", HostileInput.Name),
         ("scheduled_at", Time),
-        ("allow_slot_loss", Gen.Const("true")));
+        ("allow_slot_loss", Gen.Const("true"))
+    );
 
     private static readonly Gen<string> Restart = HostileInput.Object(
         ("schedule", Time),
         ("role", HostileInput.Words("replica")),
         ("postgres_version", HostileInput.Words("17.1", "9.6.24")),
         ("timeout", HostileInput.OneOf("10", "\"5min\"", "604800", "2147483647")),
-        ("restart_pending", HostileInput.Value));
+        ("restart_pending", HostileInput.Value)
+    );
 
     [Fact]
     public void AcceptedSwitchoverIsStoredAsAsked() => Fuzz.Check(Switchover, text =>
-    {
-        if (Read(text) is not { } body
-            || SwitchoverBody.Parse(false, body, false, Now).Request is not OperatorRequest.Switchover request)
         {
-            return;
-        }
+            if (
+                Read(text) is not { } body
+                || SwitchoverBody.Parse(false, body, false, Now).Request is not OperatorRequest.Switchover request
+            )
+            {
+                return;
+            }
 
-        var (leader, candidate, at, _) = request;
-        var node = new NodeWithRecords("a").Put("failover", FailoverRecordWriter.Write(leader, candidate, at));
-        node.Settle();
+            var (leader, candidate, at, _) = request;
+            var node = new NodeWithRecords("a").Put("failover", FailoverRecordWriter.Write(leader, candidate, at));
+            node.Settle();
 
-        Assert.Empty(node.Cluster.Unreadable);
-        var hasTime = body.TryGetProperty("scheduled_at", out var time)
-            && time.GetRawText() is not ("null" or "false" or "0" or "\"\"" or "[]" or "{}");
-        Assert.Equal(hasTime, node.Cluster.Failover.IsScheduled);
-    });
+            Assert.Empty(node.Cluster.Unreadable);
+            var hasTime =
+                body.TryGetProperty("scheduled_at", out var time)
+                && time.GetRawText() is not ("null" or "false" or "0" or "\"\"" or "[]" or "{}");
+            Assert.Equal(hasTime, node.Cluster.Failover.IsScheduled);
+        });
 
     [Fact]
     public void AcceptedRestartCanBePublishedAndTimed() => Fuzz.Check(Restart, text =>
-    {
-        if (Read(text) is not { } body
-            || RestartBody.Parse(body, false, Now).Request is not OperatorRequest.ScheduleRestart(var plan))
         {
-            return;
-        }
+            if (
+                Read(text) is not { } body
+                || RestartBody.Parse(body, false, Now).Request is not OperatorRequest.ScheduleRestart(var plan)
+            )
+            {
+                return;
+            }
 
-        var record = MemberRecordWriter.Write(new()
-        {
-            ConnUrl = "postgres://a:5432/postgres",
-            ApiUrl = "http://a:8008/patroni",
-            State = PostgresState.Running,
-            Role = PostgresRole.Replica,
-            ScheduledRestart = plan,
+            var record = MemberRecordWriter.Write(
+                new()
+                {
+                    ConnUrl = "postgres://a:5432/postgres",
+                    ApiUrl = "http://a:8008/patroni",
+                    State = PostgresState.Running,
+                    Role = PostgresRole.Replica,
+                    ScheduledRestart = plan,
+                }
+            );
+
+            Assert.Empty(ClusterStateParser.Parse([("members/a", record, 1L, 1L, 1L)]).Unreadable);
+            Assert.True(ScheduleRange.Contains(plan.At));
+            new CancellationTokenSource(plan.Timeout ?? TimeSpan.Zero).Dispose();
         });
-
-        Assert.Empty(ClusterStateParser.Parse([("members/a", record, 1L, 1L, 1L)]).Unreadable);
-        Assert.True(ScheduleRange.Contains(plan.At));
-        new CancellationTokenSource(plan.Timeout ?? TimeSpan.Zero).Dispose();
-    });
 
     [Fact]
     public void HealthCheckAnswersAnyQuery()
@@ -83,8 +94,10 @@ public class RequestFuzzTests
             HostileInput.OneOf("lag=", "mode=", "replication_state=", "tag_dc=", "tag_", "tag_%ED%A0%80=", "tag_%FF="),
             HostileInput.Text,
             HostileInput.OneOf("", "", "MB", "=1"),
-            (name, value, unit) => name + Uri.EscapeDataString(value) + unit);
-        var status = Nodes.Replica(TimeProvider.System)
+            (name, value, unit) => name + Uri.EscapeDataString(value) + unit
+        );
+        var status = Nodes
+            .Replica(TimeProvider.System)
             .WithSettings(settings => settings with { Tags = TagsReader.Read(new() { ["dc"] = "a" }) });
         var facts = new HaAgent.Rest.NodeFacts(status, status.Cluster);
         Fuzz.Check(parameter.Array[1, 3], parameters =>

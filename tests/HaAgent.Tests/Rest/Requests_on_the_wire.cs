@@ -14,7 +14,10 @@ public class Requests_on_the_wire
     [InlineData("HEAD /primary HTTP/1.0\r\n\r\n", "HTTP/1.0 200 OK\r\n\r\n")]
     [InlineData("OPTIONS /replica HTTP/1.0\r\n\r\n", "HTTP/1.0 503 Service Unavailable\r\n\r\n")]
     [InlineData("GET /liveness HTTP/1.0\r\n\r\n", "HTTP/1.0 200 OK\r\n\r\n")]
-    [InlineData("OPTIONS /primary HTTP/1.1\r\nConnection: close\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")]
+    [InlineData(
+        "OPTIONS /primary HTTP/1.1\r\nConnection: close\r\n\r\n",
+        "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+    )]
     [InlineData("\r\nOPTIONS / HTTP/1.0\n\n", "HTTP/1.0 200 OK\r\n\r\n")]
     public async Task Get_the_bare_status_for_a_health_check_without_host(string request, string expected)
     {
@@ -48,7 +51,10 @@ public class Requests_on_the_wire
         var body = request.Contains("\r\n\r\n", StringComparison.Ordinal) ? "" : "\r\n";
         var answer = await api.SendRawAsync(request + body + "GET /never HTTP/1.1\r\nHost: n1\r\n\r\n");
         Assert.Equal(expected, answer.Code);
-        Assert.Equal(request.Contains("HTTP/1.0", StringComparison.Ordinal), answer.StatusLine.StartsWith("HTTP/1.0", StringComparison.Ordinal));
+        Assert.Equal(
+            request.Contains("HTTP/1.0", StringComparison.Ordinal),
+            answer.StatusLine.StartsWith("HTTP/1.0", StringComparison.Ordinal)
+        );
         Assert.Contains("Connection: close", answer.Headers);
         Assert.DoesNotContain("HTTP/1.", answer.Body, StringComparison.Ordinal);
     }
@@ -63,7 +69,9 @@ public class Requests_on_the_wire
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         var kept = $"OPTIONS / HTTP/1.1\r\nHost: {host}\r\n";
-        var answers = await api.SendRawAsync($"{kept}\r\n{kept}Connection: Upgrade\r\nUpgrade: h2c\r\n\r\n{kept}Connection: close\r\n\r\n");
+        var answers = await api.SendRawAsync(
+            $"{kept}\r\n{kept}Connection: Upgrade\r\nUpgrade: h2c\r\n\r\n{kept}Connection: close\r\n\r\n"
+        );
         Assert.Equal(3, (answers.StatusLine + answers.Body).Split("HTTP/1.1 200 OK").Length - 1);
     }
 
@@ -90,7 +98,11 @@ public class Requests_on_the_wire
         foreach (var closes in (bool[])[false, true])
         {
             using var socket = await api.ConnectAsync();
-            await socket.SendAsync(System.Text.Encoding.ASCII.GetBytes($"{line} HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 13\r\n\r\n{{\"pause\":tru}}"));
+            await socket.SendAsync(
+                System.Text.Encoding.ASCII.GetBytes(
+                    $"{line} HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 13\r\n\r\n{{\"pause\":tru}}"
+                )
+            );
             if (closes)
             {
                 socket.Shutdown(System.Net.Sockets.SocketShutdown.Send);
@@ -113,8 +125,13 @@ public class Requests_on_the_wire
         Assert.Equal(ok, await ReadAsync(socket, ok.Length));
         await socket.SendAsync("OPTIONS / HTTP/1.1\r\nHost: a\r\n\r\n"u8.ToArray());
         Assert.Equal(ok, await ReadAsync(socket, ok.Length));
-        await socket.SendAsync("HEAD /replica HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\nGET /never HTTP/1.1\r\n\r\n"u8.ToArray());
-        Assert.Equal("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", await ReadAllAsync(socket));
+        await socket.SendAsync(
+            "HEAD /replica HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\nGET /never HTTP/1.1\r\n\r\n"u8.ToArray()
+        );
+        Assert.Equal(
+            "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
+            await ReadAllAsync(socket)
+        );
     }
 
     [Fact]
@@ -122,12 +139,18 @@ public class Requests_on_the_wire
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         using var socket = await api.ConnectAsync();
-        foreach (var piece in (string[])["OPTIO", "NS / HT", "TP/1.1\r\nHo", "st: a\r", "\n\r\nHEAD /repl", "ica HTTP/1.0\r\n\r", "\n"])
+        foreach (
+            var piece in (string[])
+                ["OPTIO", "NS / HT", "TP/1.1\r\nHo", "st: a\r", "\n\r\nHEAD /repl", "ica HTTP/1.0\r\n\r", "\n"]
+        )
         {
             await socket.SendAsync(Encoding.ASCII.GetBytes(piece));
         }
 
-        Assert.Equal("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nHTTP/1.0 503 Service Unavailable\r\n\r\n", await ReadAllAsync(socket));
+        Assert.Equal(
+            "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\nHTTP/1.0 503 Service Unavailable\r\n\r\n",
+            await ReadAllAsync(socket)
+        );
     }
 
     [Theory]
@@ -192,7 +215,10 @@ public class Requests_on_the_wire
         };
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), options);
         var document = await api.AskAsync("GET", "/primary");
-        Assert.Equal(["Server", "Date", "Content-Type", "X-Frame-Options", "Content-Length", "Connection"], document.HeaderNames);
+        Assert.Equal(
+            ["Server", "Date", "Content-Type", "X-Frame-Options", "Content-Length", "Connection"],
+            document.HeaderNames
+        );
         Assert.Equal("application/json", document.Header("Content-Type"));
         Assert.Equal("HaAgent/0.0.0", document.Header("Server"));
         Assert.Equal("text/plain", (await api.AskAsync("GET", "/metrics")).Header("Content-Type"));
@@ -207,15 +233,18 @@ public class Requests_on_the_wire
     [InlineData("else", "HaAgent/0.0.0")]
     public async Task Name_the_server_as_configured(string tokens, string expected)
     {
-        var options = RestApiOptions.Read(new JsonObject
-        {
-            ["restapi"] = new JsonObject { ["listen"] = "127.0.0.1:0", ["server_tokens"] = tokens },
-        });
+        var options = RestApiOptions.Read(
+            new JsonObject
+            {
+                ["restapi"] = new JsonObject { ["listen"] = "127.0.0.1:0", ["server_tokens"] = tokens },
+            }
+        );
         await using var api = await RunningApi.StartAsync(null, options);
         Assert.Equal(expected, (await api.AskAsync("GET", "/")).Header("Server"));
     }
 
-    private static async Task<string> ReadAllAsync(System.Net.Sockets.Socket socket) => await ReadAsync(socket, int.MaxValue);
+    private static async Task<string> ReadAllAsync(System.Net.Sockets.Socket socket) =>
+        await ReadAsync(socket, int.MaxValue);
 
     private static async Task<string> ReadAsync(System.Net.Sockets.Socket socket, int length)
     {

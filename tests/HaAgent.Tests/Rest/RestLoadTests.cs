@@ -37,7 +37,10 @@ public class RestLoadTests
     {
         using var log = new WrittenLog();
         await using var api = await RunningApi.StartAsync(
-            Nodes.Primary(RunningApi.Clock), logs: log, clientTimeout: NoTimeout);
+            Nodes.Primary(RunningApi.Clock),
+            logs: log,
+            clientTimeout: NoTimeout
+        );
         using var clients = new RawClients(api.Port);
         var oldest = await clients.ConnectAsync(host: 2);
         for (var i = 0; i < 600; i++)
@@ -88,9 +91,21 @@ public class RestLoadTests
         using var folder = TempFolder.Create("tls");
         var files = TestCertificates.Create(Path.Combine(folder.Path, "own"));
         var tls = new RestTlsOptions(
-            files.ServerCertificate, files.ServerKey, null, null, null, ClientVerification.None);
+            files.ServerCertificate,
+            files.ServerKey,
+            null,
+            null,
+            null,
+            ClientVerification.None
+        );
         await using var api = await RunningApi.StartAsync(
-            Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls }, clientTimeout: NoTimeout);
+            Nodes.Primary(RunningApi.Clock),
+            RunningApi.Options with
+            {
+                Tls = tls,
+            },
+            clientTimeout: NoTimeout
+        );
         using var clients = new RawClients(api.Port);
         for (var i = 0; i < 200; i++)
         {
@@ -171,8 +186,17 @@ public class RestLoadTests
         using var log = new WrittenLog();
         var clock = RunningApi.Clock;
         var inputs = new RestInputs(
-            Nodes.Self, "demo", new StatusBoard(), new StoreInMemory(), new ServerThatAnswers(clock),
-            new Mailbox(clock), clock, log, () => 0, () => 0);
+            Nodes.Self,
+            "demo",
+            new StatusBoard(),
+            new StoreInMemory(),
+            new ServerThatAnswers(clock),
+            new Mailbox(clock),
+            clock,
+            log,
+            () => 0,
+            () => 0
+        );
         var published = new ConcurrentQueue<string>();
         await using var service = new RestService(inputs, RunningApi.Options, published.Enqueue);
         await service.StartAsync(Stop);

@@ -12,17 +12,62 @@ public class Restarts
     private static readonly DateTimeOffset Now = new(2026, 1, 31, 12, 0, 0, TimeSpan.Zero);
 
     [Theory]
-    [InlineData(true, "{\"role\":\"x\",\"schedule\":\"2099-01-01T00:00Z\"}", 500, "Can't schedule restart in the paused state")]
-    [InlineData(false, "{\"schedule\":\"2099-01-01T00:00\"}", 400, "Timezone information is mandatory for the scheduled restart")]
+    [InlineData(
+        true,
+        "{\"role\":\"x\",\"schedule\":\"2099-01-01T00:00Z\"}",
+        500,
+        "Can't schedule restart in the paused state"
+    )]
+    [InlineData(
+        false,
+        "{\"schedule\":\"2099-01-01T00:00\"}",
+        400,
+        "Timezone information is mandatory for the scheduled restart"
+    )]
     [InlineData(false, "{\"schedule\":\"2019-01-01T00:00Z\"}", 422, "Cannot schedule restart in the past")]
-    [InlineData(false, "{\"schedule\":\"soon\"}", 422, "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601")]
-    [InlineData(false, "{\"schedule\":null}", 422, "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601")]
-    [InlineData(false, "{\"role\":\"leader\"}", 400, "PostgreSQL role should be either primary, standby_leader, or replica")]
-    [InlineData(false, "{\"role\":[\"replica\"]}", 400, "PostgreSQL role should be either primary, standby_leader, or replica")]
+    [InlineData(
+        false,
+        "{\"schedule\":\"soon\"}",
+        422,
+        "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601"
+    )]
+    [InlineData(
+        false,
+        "{\"schedule\":null}",
+        422,
+        "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601"
+    )]
+    [InlineData(
+        false,
+        "{\"role\":\"leader\"}",
+        400,
+        "PostgreSQL role should be either primary, standby_leader, or replica"
+    )]
+    [InlineData(
+        false,
+        "{\"role\":[\"replica\"]}",
+        400,
+        "PostgreSQL role should be either primary, standby_leader, or replica"
+    )]
     [InlineData(false, "{\"postgres_version\":\"sixteen\"}", 400, "Invalid PostgreSQL version: sixteen")]
-    [InlineData(false, "{\"postgres_version\":\"16\"}", 400, "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: 16")]
-    [InlineData(false, "{\"postgres_version\":\"16.1.2\"}", 400, "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: 16.1.2")]
-    [InlineData(false, "{\"postgres_version\":\"9.6\"}", 400, "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: 9.6")]
+    [InlineData(
+        false,
+        "{\"postgres_version\":\"16\"}",
+        400,
+        "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: 16"
+    )]
+    [InlineData(
+        false,
+        "{\"postgres_version\":\"16.1.2\"}",
+        400,
+        "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: 16.1.2"
+    )]
+    [InlineData(
+        false,
+        "{\"postgres_version\":\"9.6\"}",
+        400,
+        "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: 9.6"
+    )]
     [InlineData(false, "{\"timeout\":0}", 400, "Timeout should be a positive number of seconds")]
     [InlineData(false, "{\"timeout\":\"1 week\"}", 400, "Timeout should be a positive number of seconds")]
     [InlineData(false, "{\"timeout\":99999999999}", 400, "Timeout should be at most 604800 seconds (7 days)")]
@@ -40,17 +85,39 @@ public class Restarts
     [InlineData("{\"role\":\"standby_leader\",\"restart_pending\":false}", PostgresRole.StandbyLeader, 0, true, null)] // its presence alone counts
     [InlineData("{\"postgres_version\":\"16.4\"}", null, 160004, false, null)]
     [InlineData("{\"postgres_version\":\"9.6.24\",\"timeout\":\"1min\"}", null, 90624, false, 60)]
-    public void Reach_the_core_with_their_conditions(string body, PostgresRole? role, int olderThan, bool pending, int? timeout) => Assert.Equal(
-        new OperatorRequest.Restart(new(role, olderThan, pending), timeout is { } seconds ? TimeSpan.FromSeconds(seconds) : null),
-        RestartBody.Parse(JsonDocument.Parse(body).RootElement, isPaused: true, Now).Request);
+    public void Reach_the_core_with_their_conditions(
+        string body,
+        PostgresRole? role,
+        int olderThan,
+        bool pending,
+        int? timeout
+    ) =>
+        Assert.Equal(
+            new OperatorRequest.Restart(
+                new(role, olderThan, pending),
+                timeout is { } seconds ? TimeSpan.FromSeconds(seconds) : null
+            ),
+            RestartBody.Parse(JsonDocument.Parse(body).RootElement, isPaused: true, Now).Request
+        );
 
     [Fact]
     public void That_are_scheduled_keep_what_was_asked_in_its_order()
     {
-        const string Body = "{\"timeout\":\"90s\",\"schedule\":\"2099-01-01 00:00+00\",\"restart_pending\":\"x\",\"role\":\"replica\"}";
-        var plan = Assert.IsType<OperatorRequest.ScheduleRestart>(RestartBody.Parse(JsonDocument.Parse(Body).RootElement, false, Now).Request).Plan;
-        Assert.Equal((new DateTimeOffset(2099, 1, 1, 0, 0, 0, TimeSpan.Zero), TimeSpan.FromSeconds(90)), (plan.At, plan.Timeout));
-        Assert.Equal("{\"timeout\":90,\"schedule\":\"2099-01-01T00:00:00+00:00\",\"restart_pending\":\"x\",\"role\":\"replica\"}", plan.Published);
+        const string Body =
+            "{\"timeout\":\"90s\",\"schedule\":\"2099-01-01 00:00+00\",\"restart_pending\":\"x\",\"role\":\"replica\"}";
+        var plan = Assert
+            .IsType<OperatorRequest.ScheduleRestart>(
+                RestartBody.Parse(JsonDocument.Parse(Body).RootElement, false, Now).Request
+            )
+            .Plan;
+        Assert.Equal(
+            (new DateTimeOffset(2099, 1, 1, 0, 0, 0, TimeSpan.Zero), TimeSpan.FromSeconds(90)),
+            (plan.At, plan.Timeout)
+        );
+        Assert.Equal(
+            "{\"timeout\":90,\"schedule\":\"2099-01-01T00:00:00+00:00\",\"restart_pending\":\"x\",\"role\":\"replica\"}",
+            plan.Published
+        );
     }
 
     [Theory]

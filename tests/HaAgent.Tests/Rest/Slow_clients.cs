@@ -49,8 +49,11 @@ public class Slow_clients
         times.Sort();
         TestContext.Current.TestOutputHelper?.WriteLine(
             $"health check beside {api.Api.ConnectionCount} slow connections, server hung, store silent: "
-            + $"p50 {times[1000]:0.00} ms, p99 {times[1980]:0.00} ms, worst {times[^1]:0.00} ms");
-        Console.Error.WriteLine($"figure: health check p99 {times[1980]:0.00} ms beside {api.Api.ConnectionCount} slow connections");
+                + $"p50 {times[1000]:0.00} ms, p99 {times[1980]:0.00} ms, worst {times[^1]:0.00} ms"
+        );
+        Console.Error.WriteLine(
+            $"figure: health check p99 {times[1980]:0.00} ms beside {api.Api.ConnectionCount} slow connections"
+        );
     }
 
     [Fact]
@@ -61,7 +64,9 @@ public class Slow_clients
         {
             var head = Encoding.ASCII.GetBytes(request + " HTTP/1.1\r\nHost: node\r\n\r\n");
             var (answers, seconds) = await HammerAsync(api.Port, head);
-            TestContext.Current.TestOutputHelper?.WriteLine($"{request}: {answers / seconds:0} answers a second on 32 connections");
+            TestContext.Current.TestOutputHelper?.WriteLine(
+                $"{request}: {answers / seconds:0} answers a second on 32 connections"
+            );
             Console.Error.WriteLine($"figure: {request} {answers / seconds:0} answers a second");
             Assert.True(answers > 200 * seconds, $"{answers} answers in {seconds:0.0} s"); // the figure is printed; this is a bound
         }
@@ -86,23 +91,35 @@ public class Slow_clients
     {
         long answers = 0;
         var began = RunningApi.Clock.GetTimestamp();
-        var threads = Enumerable.Range(0, 2).Select(_ => Task.Factory.StartNew(
-            () => Interlocked.Add(ref answers, HammerOnOneThread(port, head, began)),
-            TestContext.Current.CancellationToken,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default));
+        var threads = Enumerable
+            .Range(0, 2)
+            .Select(_ =>
+                Task.Factory.StartNew(
+                    () => Interlocked.Add(ref answers, HammerOnOneThread(port, head, began)),
+                    TestContext.Current.CancellationToken,
+                    TaskCreationOptions.LongRunning,
+                    TaskScheduler.Default
+                )
+            );
         await Task.WhenAll(threads);
         return (answers, RunningApi.Clock.GetElapsedTime(began).TotalSeconds);
     }
 
     private static long HammerOnOneThread(int port, byte[] head, long began)
     {
-        var sockets = Enumerable.Range(0, 16).Select(_ =>
-        {
-            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 20_000 };
-            socket.Connect("127.0.0.1", port);
-            return socket;
-        }).ToList();
+        var sockets = Enumerable
+            .Range(0, 16)
+            .Select(_ =>
+            {
+                var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+                {
+                    NoDelay = true,
+                    ReceiveTimeout = 20_000,
+                };
+                socket.Connect("127.0.0.1", port);
+                return socket;
+            })
+            .ToList();
         var buffer = new byte[8192];
         long answers = 0;
         while (RunningApi.Clock.GetElapsedTime(began) < TimeSpan.FromSeconds(2))
@@ -111,7 +128,11 @@ public class Slow_clients
             foreach (var socket in sockets)
             {
                 var read = socket.Receive(buffer);
-                Assert.StartsWith("HTTP/1.1 200 OK\r\n", Encoding.ASCII.GetString(buffer, 0, Math.Min(read, 17)), StringComparison.Ordinal);
+                Assert.StartsWith(
+                    "HTTP/1.1 200 OK\r\n",
+                    Encoding.ASCII.GetString(buffer, 0, Math.Min(read, 17)),
+                    StringComparison.Ordinal
+                );
                 answers++;
             }
         }

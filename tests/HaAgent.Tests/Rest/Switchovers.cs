@@ -13,18 +13,83 @@ public class Switchovers
 
     [Theory]
     [InlineData("failover", false, "{\"x\":1}", 400, "Failover could be performed only to a specific candidate")]
-    [InlineData("switchover", false, "{\"candidate\":\"b\"}", 400, "Switchover could be performed only from a specific leader")]
-    [InlineData("failover", false, "{\"candidate\":\"b\",\"scheduled_at\":\"2099-01-01T00:00+00\"}", 400, "Failover can't be scheduled")]
-    [InlineData("switchover", true, "{\"leader\":\"a\",\"scheduled_at\":\"2099-01-01T00:00+00\"}", 400, "Can't schedule switchover in the paused state")]
-    [InlineData("switchover", false, "{\"leader\":\"a\",\"scheduled_at\":\"2099-01-01T00:00\"}", 400, "Timezone information is mandatory for the scheduled switchover")]
-    [InlineData("switchover", false, "{\"leader\":\"a\",\"scheduled_at\":\"2019-09-24T12:00+00\"}", 422, "Cannot schedule switchover in the past")]
-    [InlineData("switchover", false, "{\"leader\":\"a\",\"scheduled_at\":\"soon\"}", 422, "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601")]
-    [InlineData("switchover", true, "{\"leader\":\"a\"}", 400, "Switchover is possible only to a specific candidate in a paused state")]
-    [InlineData("switchover", false, "{\"leader\":\"a\",\"candidate\":\"a\"}", 400, "Switchover target and source are the same")]
-    [InlineData("switchover", false, "{\"leader\":\"a\",\"member\":\"a\",\"scheduled_at\":\"2099-01-01T00:00Z\"}", 400, "Switchover target and source are the same")]
-    [InlineData("switchover", false, "{\"leader\":null,\"candidate\":\"b\"}", 400, "Switchover could be performed only from a specific leader")]
-    [InlineData("switchover", false, "{\"leader\":\"a\",\"allow_slot_loss\":\"no\"}", 400,
-        "allow_slot_loss must be true or false, not \"no\"")]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"candidate\":\"b\"}",
+        400,
+        "Switchover could be performed only from a specific leader"
+    )]
+    [InlineData(
+        "failover",
+        false,
+        "{\"candidate\":\"b\",\"scheduled_at\":\"2099-01-01T00:00+00\"}",
+        400,
+        "Failover can't be scheduled"
+    )]
+    [InlineData(
+        "switchover",
+        true,
+        "{\"leader\":\"a\",\"scheduled_at\":\"2099-01-01T00:00+00\"}",
+        400,
+        "Can't schedule switchover in the paused state"
+    )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":\"a\",\"scheduled_at\":\"2099-01-01T00:00\"}",
+        400,
+        "Timezone information is mandatory for the scheduled switchover"
+    )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":\"a\",\"scheduled_at\":\"2019-09-24T12:00+00\"}",
+        422,
+        "Cannot schedule switchover in the past"
+    )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":\"a\",\"scheduled_at\":\"soon\"}",
+        422,
+        "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601"
+    )]
+    [InlineData(
+        "switchover",
+        true,
+        "{\"leader\":\"a\"}",
+        400,
+        "Switchover is possible only to a specific candidate in a paused state"
+    )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":\"a\",\"candidate\":\"a\"}",
+        400,
+        "Switchover target and source are the same"
+    )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":\"a\",\"member\":\"a\",\"scheduled_at\":\"2099-01-01T00:00Z\"}",
+        400,
+        "Switchover target and source are the same"
+    )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":null,\"candidate\":\"b\"}",
+        400,
+        "Switchover could be performed only from a specific leader"
+    )]
+    [InlineData(
+        "switchover",
+        false,
+        "{\"leader\":\"a\",\"allow_slot_loss\":\"no\"}",
+        400,
+        "allow_slot_loss must be true or false, not \"no\""
+    )]
     public void Are_refused_by_what_the_body_says(string action, bool paused, string body, int code, string text)
     {
         var judged = SwitchoverBody.Parse(action == "failover", JsonDocument.Parse(body).RootElement, paused, Now);
@@ -42,7 +107,10 @@ public class Switchovers
     [InlineData("tomorrow", false)]
     public void Understand_the_timestamps_that_operators_type(string text, bool understood)
     {
-        Assert.Equal(understood ? TimestampReading.Understood : TimestampReading.Unparsable, LenientTimestamp.TryParse(text, out var at));
+        Assert.Equal(
+            understood ? TimestampReading.Understood : TimestampReading.Unparsable,
+            LenientTimestamp.TryParse(text, out var at)
+        );
         Assert.True(!understood || at.Year == 2099);
     }
 
@@ -51,15 +119,39 @@ public class Switchovers
     {
         Assert.Equal(
             new OperatorRequest.Switchover(new("a"), new("b")),
-            SwitchoverBody.Parse(false, JsonDocument.Parse("{\"leader\":\"a\",\"member\":\"b\"}").RootElement, false, Now).Request);
+            SwitchoverBody
+                .Parse(false, JsonDocument.Parse("{\"leader\":\"a\",\"member\":\"b\"}").RootElement, false, Now)
+                .Request
+        );
         Assert.Equal(
             new OperatorRequest.Failover(new("b")),
-            SwitchoverBody.Parse(true, JsonDocument.Parse("{\"candidate\":\"b\"}").RootElement, true, Now).Request);
+            SwitchoverBody.Parse(true, JsonDocument.Parse("{\"candidate\":\"b\"}").RootElement, true, Now).Request
+        );
         Assert.Equal(
-            new OperatorRequest.Switchover(new("a"), NodeName.Nobody, new DateTimeOffset(2099, 1, 1, 0, 0, 0, TimeSpan.Zero)),
-            SwitchoverBody.Parse(false, JsonDocument.Parse("{\"leader\":\"a\",\"scheduled_at\":\"2099-01-01T00:00Z\"}").RootElement, false, Now).Request);
-        var renamed = SwitchoverBody.Parse(true, JsonDocument.Parse("{\"leader\":\"a\",\"candidate\":\"b\"}").RootElement, false, Now);
-        Assert.Equal((new OperatorRequest.Switchover(new("a"), new("b")), true), (renamed.Request, renamed.IsRenamedFailover));
+            new OperatorRequest.Switchover(
+                new("a"),
+                NodeName.Nobody,
+                new DateTimeOffset(2099, 1, 1, 0, 0, 0, TimeSpan.Zero)
+            ),
+            SwitchoverBody
+                .Parse(
+                    false,
+                    JsonDocument.Parse("{\"leader\":\"a\",\"scheduled_at\":\"2099-01-01T00:00Z\"}").RootElement,
+                    false,
+                    Now
+                )
+                .Request
+        );
+        var renamed = SwitchoverBody.Parse(
+            true,
+            JsonDocument.Parse("{\"leader\":\"a\",\"candidate\":\"b\"}").RootElement,
+            false,
+            Now
+        );
+        Assert.Equal(
+            (new OperatorRequest.Switchover(new("a"), new("b")), true),
+            (renamed.Request, renamed.IsRenamedFailover)
+        );
     }
 
     [Fact]
@@ -88,15 +180,20 @@ public class Switchovers
     public async Task Do_not_wait_for_a_loop_that_is_busy_and_are_bounded_in_number()
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
-        var asked = Enumerable.Range(0, Mailbox.Capacity + 4)
-            .Select(i => api.SendBodyAsync("POST", "/switchover", $"{{\"leader\":\"n1\",\"candidate\":\"c{i}\"}}")).ToList();
+        var asked = Enumerable
+            .Range(0, Mailbox.Capacity + 4)
+            .Select(i => api.SendBodyAsync("POST", "/switchover", $"{{\"leader\":\"n1\",\"candidate\":\"c{i}\"}}"))
+            .ToList();
         var first = await api.TicketAsync();
         var answers = await Task.WhenAll(asked);
         Assert.All(answers, a => Assert.Equal(503, a.Code));
         Assert.False(first.Admit()); // whoever asks again must not get it twice
         Assert.Empty(api.Mailbox.Open());
         Assert.Equal(4, answers.Count(a => a.Body.StartsWith("Too many requests", StringComparison.Ordinal)));
-        Assert.Equal(Mailbox.Capacity, answers.Count(a => a.Body.StartsWith("The HA loop is busy", StringComparison.Ordinal)));
+        Assert.Equal(
+            Mailbox.Capacity,
+            answers.Count(a => a.Body.StartsWith("The HA loop is busy", StringComparison.Ordinal))
+        );
         Assert.Equal(200, (await api.AskAsync("GET", "/primary")).Code);
     }
 
@@ -104,10 +201,15 @@ public class Switchovers
     public async Task Say_that_the_outcome_is_not_known_when_time_is_up()
     {
         await using var api = await RunningApi.StartAsync(
-            Nodes.Primary(RunningApi.Clock).WithSettings(s => s with { LoopWait = TimeSpan.FromSeconds(1) }), clock: new HurriedClock(TimeSpan.FromSeconds(20)));
+            Nodes.Primary(RunningApi.Clock).WithSettings(s => s with { LoopWait = TimeSpan.FromSeconds(1) }),
+            clock: new HurriedClock(TimeSpan.FromSeconds(20))
+        );
         var asked = api.SendBodyAsync("POST", "/switchover", "{\"leader\":\"n1\"}");
         (await api.TicketAsync()).Admit();
-        Assert.Equal("Switchover status unknown after 20 seconds; operation may still be in progress", (await asked).Body);
+        Assert.Equal(
+            "Switchover status unknown after 20 seconds; operation may still be in progress",
+            (await asked).Body
+        );
     }
 
     [Fact]
@@ -116,7 +218,9 @@ public class Switchovers
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         using (var socket = await api.ConnectAsync())
         {
-            await socket.SendAsync("POST /switchover HTTP/1.0\r\nContent-Length: 15\r\n\r\n{\"leader\":\"n1\"}"u8.ToArray());
+            await socket.SendAsync(
+                "POST /switchover HTTP/1.0\r\nContent-Length: 15\r\n\r\n{\"leader\":\"n1\"}"u8.ToArray()
+            );
             await api.TicketAsync();
         }
 
@@ -124,7 +228,12 @@ public class Switchovers
         ticket.Admit();
         Assert.True(ticket.IsAdmitted);
         ticket.Finish(200, "done");
-        await Eventually.HoldsAsync("the connection to be forgotten", TimeSpan.FromSeconds(20), () => api.Api.ConnectionCount == 0, TestContext.Current.CancellationToken);
+        await Eventually.HoldsAsync(
+            "the connection to be forgotten",
+            TimeSpan.FromSeconds(20),
+            () => api.Api.ConnectionCount == 0,
+            TestContext.Current.CancellationToken
+        );
     }
 
     [Fact]

@@ -27,20 +27,28 @@ public sealed class Under_TLS : IDisposable
     [Fact]
     public async Task Answers_are_what_they_are_without()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), Options(ClientVerification.None) with
-        {
-            HttpExtraHeaders = [new("X-A", "plain")],
-            HttpsExtraHeaders = [new("X-A", "tls")],
-        });
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            Options(ClientVerification.None) with
+            {
+                HttpExtraHeaders = [new("X-A", "plain")],
+                HttpsExtraHeaders = [new("X-A", "tls")],
+            }
+        );
         var full = await SecureClient.AskAsync(api, Look);
         Assert.Equal((200, "tls"), (full!.Code, full.Header("X-A")));
-        Assert.Equal("HTTP/1.0 200 OK", (await SecureClient.AskAsync(api, "OPTIONS /primary HTTP/1.0\r\n\r\n"))!.StatusLine);
+        Assert.Equal(
+            "HTTP/1.0 200 OK",
+            (await SecureClient.AskAsync(api, "OPTIONS /primary HTTP/1.0\r\n\r\n"))!.StatusLine
+        );
 
         await using var client = await SecureClient.ConnectAsync(api);
         const string Check = "OPTIONS /primary HTTP/1.1\r\nHost: a\r\n\r\n";
         await client.SendAsync(Check + Check[..9]); // one and a half
         Assert.StartsWith("HTTP/1.1 200 OK", await client.ReadAsync("\r\n\r\n"), StringComparison.Ordinal);
-        await client.SendAsync(Check[9..] + "PATCH /config HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\nConnection: close\r\n\r\n{\"ttl\":");
+        await client.SendAsync(
+            Check[9..] + "PATCH /config HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\nConnection: close\r\n\r\n{\"ttl\":"
+        );
         Assert.StartsWith("HTTP/1.1 200 OK", await client.ReadAsync("\r\n\r\n"), StringComparison.Ordinal);
         await client.SendAsync("31}");
         Assert.Equal(200, (await client.ReadToEndAsync()).Code);
@@ -51,12 +59,16 @@ public sealed class Under_TLS : IDisposable
     [Fact]
     public async Task A_connection_ends_with_a_goodbye()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), Options(ClientVerification.None));
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            Options(ClientVerification.None)
+        );
         var client = await Command.RunAsync(
             InstalledPrograms.OpenSsl,
             ["s_client", "-quiet", "-connect", $"127.0.0.1:{api.Port}"],
             TimeSpan.FromSeconds(30),
-            "OPTIONS /primary HTTP/1.0\r\n\r\n");
+            "OPTIONS /primary HTTP/1.0\r\n\r\n"
+        );
         Assert.Equal("HTTP/1.0 200 OK\r\n\r\n", client.Out);
         Assert.DoesNotContain("unexpected eof", client.Err, StringComparison.Ordinal);
     }
@@ -72,7 +84,11 @@ public sealed class Under_TLS : IDisposable
     [InlineData(ClientVerification.Required, "a friend", 200, 202)]
     [InlineData(ClientVerification.Required, "a stranger", 0, 0)]
     public async Task Clients_are_asked_for_a_certificate_as_the_settings_say(
-        ClientVerification verification, string client, int look, int act)
+        ClientVerification verification,
+        string client,
+        int look,
+        int act
+    )
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), Options(verification));
         using var certificate = client switch
@@ -146,7 +162,10 @@ public sealed class Under_TLS : IDisposable
     [Fact]
     public async Task Nothing_is_kept_of_a_client_that_sends_nonsense_after_the_handshake()
     {
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), Options(ClientVerification.None));
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            Options(ClientVerification.None)
+        );
         for (var i = 0; i < 20; i++)
         {
             await using var client = await SecureClient.ConnectAsync(api);
@@ -154,7 +173,12 @@ public sealed class Under_TLS : IDisposable
         }
 
         Assert.Equal(200, (await SecureClient.AskAsync(api, Look))!.Code);
-        await Eventually.HoldsAsync("no connection to be left", TimeSpan.FromSeconds(10), () => api.Api.ConnectionCount == 0, Stop);
+        await Eventually.HoldsAsync(
+            "no connection to be left",
+            TimeSpan.FromSeconds(10),
+            () => api.Api.ConnectionCount == 0,
+            Stop
+        );
     }
 
     /// <summary>The old lock is off, the new one does not fit: the door must not stand open.</summary>
@@ -171,7 +195,13 @@ public sealed class Under_TLS : IDisposable
         // Likewise when TLS was to go and the demand for certificates was left behind.
         await File.WriteAllTextAsync(_files.ServerKey, key, Stop);
         await api.Api.ApplyAsync(Options(ClientVerification.Required), Stop);
-        await api.Api.ApplyAsync(RunningApi.Options with { Tls = Tls(ClientVerification.Required) with { CertificateFile = null } }, Stop);
+        await api.Api.ApplyAsync(
+            RunningApi.Options with
+            {
+                Tls = Tls(ClientVerification.Required) with { CertificateFile = null },
+            },
+            Stop
+        );
         Assert.Null(await SecureClient.AskAsync(api, Look));
         using var certificate = Client(_files);
         Assert.Equal(202, (await SecureClient.AskAsync(api, Act, certificate))!.Code);
@@ -181,7 +211,11 @@ public sealed class Under_TLS : IDisposable
     public async Task The_log_tells_why_a_client_is_not_let_in_also_beside_a_check_in_plain_HTTP()
     {
         using var log = new WrittenLog();
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), Options(ClientVerification.Required), log);
+        await using var api = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            Options(ClientVerification.Required),
+            log
+        );
         using (var plain = await api.ConnectAsync())
         {
             await plain.SendAsync("GET / HTTP/1.0\r\n\r\n"u8.ToArray());
@@ -189,14 +223,28 @@ public sealed class Under_TLS : IDisposable
         }
 
         var expired = TestCertificates.Create(Path.Combine(_folder.Path, "expired"), areExpired: true);
-        await api.Api.ApplyAsync(Options(ClientVerification.Required) with { Tls = Tls(ClientVerification.Required) with { AuthorityFile = expired.Authority } }, Stop);
+        await api.Api.ApplyAsync(
+            Options(ClientVerification.Required) with
+            {
+                Tls = Tls(ClientVerification.Required) with { AuthorityFile = expired.Authority },
+            },
+            Stop
+        );
         using var certificate = Client(expired);
         Assert.Null(await SecureClient.AskAsync(api, Look, certificate));
         await HasWarnedAsync(2);
-        Assert.Matches($"No TLS connection with 127.0.0.1: the certificate of serial number {certificate.SerialNumber} is not accepted: .*expired", log.Of(LogLevel.Warning)[1]);
+        Assert.Matches(
+            $"No TLS connection with 127.0.0.1: the certificate of serial number {certificate.SerialNumber} is not accepted: .*expired",
+            log.Of(LogLevel.Warning)[1]
+        );
 
         Task HasWarnedAsync(int count) =>
-            Eventually.HoldsAsync($"{count} warnings", TimeSpan.FromSeconds(20), () => log.Of(LogLevel.Warning).Length == count, Stop);
+            Eventually.HoldsAsync(
+                $"{count} warnings",
+                TimeSpan.FromSeconds(20),
+                () => log.Of(LogLevel.Warning).Length == count,
+                Stop
+            );
     }
 
     [Fact]
@@ -208,7 +256,11 @@ public sealed class Under_TLS : IDisposable
         await using var open = await SecureClient.ConnectAsync(api, certificate);
         await open.SendAsync("OPTIONS /primary HTTP/1.1\r\nHost: a\r\n\r\n");
         await open.ReadAsync("\r\n\r\n");
-        File.Copy(TestCertificates.Create(Path.Combine(_folder.Path, "next")).Authority, _files.Authority, overwrite: true);
+        File.Copy(
+            TestCertificates.Create(Path.Combine(_folder.Path, "next")).Authority,
+            _files.Authority,
+            overwrite: true
+        );
         await api.Api.ApplyAsync(options, Stop);
         await open.SendAsync("POST /reload HTTP/1.1\r\nHost: a\r\n\r\n");
         Assert.Equal(403, (await open.ReadToEndAsync()).Code);
@@ -219,16 +271,28 @@ public sealed class Under_TLS : IDisposable
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         Assert.Equal("http://127.0.0.1:0/patroni", api.Api.ApiUrl);
-        Assert.DoesNotContain("certificate_expiry", (await api.AskAsync("GET", "/metrics")).Body, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "certificate_expiry",
+            (await api.AskAsync("GET", "/metrics")).Body,
+            StringComparison.Ordinal
+        );
 
-        await api.Api.ApplyAsync(Options(ClientVerification.None) with { Tls = Tls(ClientVerification.None) with { KeyFile = "/nowhere" } }, Stop);
+        await api.Api.ApplyAsync(
+            Options(ClientVerification.None) with
+            {
+                Tls = Tls(ClientVerification.None) with { KeyFile = "/nowhere" },
+            },
+            Stop
+        );
         Assert.Equal("http://127.0.0.1:0/patroni", api.Api.ApiUrl); // it could not
         Assert.Equal(200, (await api.AskAsync("GET", "/")).Code);
 
         await api.Api.ApplyAsync(Options(ClientVerification.None), Stop);
         Assert.Equal("https://127.0.0.1:0/patroni", api.Api.ApiUrl);
         using var certificate = X509CertificateLoader.LoadCertificateFromFile(_files.ServerCertificate);
-        var expiry = new DateTimeOffset(certificate.NotAfter).ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
+        var expiry = new DateTimeOffset(certificate.NotAfter)
+            .ToUnixTimeSeconds()
+            .ToString(CultureInfo.InvariantCulture);
         var metrics = await SecureClient.AskAsync(api, "GET /metrics HTTP/1.0\r\n\r\n");
         Assert.Matches($"haagent_restapi_certificate_expiry\\{{.*\\}} {expiry}", metrics!.Body);
 
@@ -239,16 +303,26 @@ public sealed class Under_TLS : IDisposable
     [Fact]
     public async Task No_start_without_a_usable_certificate()
     {
-        var options = Options(ClientVerification.None) with { Tls = Tls(ClientVerification.None) with { CertificateFile = "/nowhere" } };
+        var options = Options(ClientVerification.None) with
+        {
+            Tls = Tls(ClientVerification.None) with { CertificateFile = "/nowhere" },
+        };
         var refusal = await Assert.ThrowsAsync<ConfigurationException>(() => RunningApi.StartAsync(null, options));
-        Assert.StartsWith("restapi.certfile = '/nowhere': the file cannot be read: ", refusal.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "restapi.certfile = '/nowhere': the file cannot be read: ",
+            refusal.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task Clients_that_never_begin_the_handshake_keep_nobody_waiting_and_are_dropped()
     {
         await using var api = await RunningApi.StartAsync(
-            Nodes.Primary(RunningApi.Clock), Options(ClientVerification.None), clientTimeout: TimeSpan.FromSeconds(6));
+            Nodes.Primary(RunningApi.Clock),
+            Options(ClientVerification.None),
+            clientTimeout: TimeSpan.FromSeconds(6)
+        );
         var idle = new List<System.Net.Sockets.Socket>();
         for (var i = 0; i < 500; i++)
         {
@@ -256,11 +330,24 @@ public sealed class Under_TLS : IDisposable
         }
 
         await idle[0].SendAsync("GET / HTTP/1.0\r\n\r\n"u8.ToArray()); // plain HTTP: refused at once
-        await Eventually.HoldsAsync("the others to be open", TimeSpan.FromSeconds(20), () => api.Api.ConnectionCount == 499, Stop);
+        await Eventually.HoldsAsync(
+            "the others to be open",
+            TimeSpan.FromSeconds(20),
+            () => api.Api.ConnectionCount == 499,
+            Stop
+        );
         var began = RunningApi.Clock.GetTimestamp();
         Assert.Equal(200, (await SecureClient.AskAsync(api, Look))!.Code);
-        Assert.True(RunningApi.Clock.GetElapsedTime(began) < TimeSpan.FromSeconds(5), "a check had to wait for silent clients");
-        await Eventually.HoldsAsync("all to be dropped", TimeSpan.FromSeconds(40), () => api.Api.ConnectionCount == 0, Stop);
+        Assert.True(
+            RunningApi.Clock.GetElapsedTime(began) < TimeSpan.FromSeconds(5),
+            "a check had to wait for silent clients"
+        );
+        await Eventually.HoldsAsync(
+            "all to be dropped",
+            TimeSpan.FromSeconds(40),
+            () => api.Api.ConnectionCount == 0,
+            Stop
+        );
         idle.ForEach(socket => socket.Dispose());
     }
 
@@ -289,5 +376,9 @@ public sealed class Under_TLS : IDisposable
     private RestTlsOptions Tls(ClientVerification verification) =>
         new(_files.ServerCertificate, _files.ServerKey, null, _files.Authority, null, verification);
 
-    private RestApiOptions Options(ClientVerification verification) => RunningApi.Options with { Tls = Tls(verification) };
+    private RestApiOptions Options(ClientVerification verification) =>
+        RunningApi.Options with
+        {
+            Tls = Tls(verification),
+        };
 }

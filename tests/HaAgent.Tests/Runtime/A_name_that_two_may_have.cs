@@ -46,8 +46,21 @@ public sealed class A_name_that_two_may_have : IDisposable
     {
         using var folder = TempFolder.Create("name");
         var files = TestCertificates.Create(folder.Path);
-        var tls = new RestTlsOptions(files.ServerCertificate, files.ServerKey, null, files.Authority, null, ClientVerification.Required);
-        await using var own = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), RunningApi.Options with { Tls = tls });
+        var tls = new RestTlsOptions(
+            files.ServerCertificate,
+            files.ServerKey,
+            null,
+            files.Authority,
+            null,
+            ClientVerification.Required
+        );
+        await using var own = await RunningApi.StartAsync(
+            Nodes.Primary(RunningApi.Clock),
+            RunningApi.Options with
+            {
+                Tls = tls,
+            }
+        );
         Assert.False(await IsTakenAsync(own.Port, "https", publishes: own.Port));
         Assert.False(_leases.IsNameUnclear);
     }
@@ -67,8 +80,17 @@ public sealed class A_name_that_two_may_have : IDisposable
     /// <param name="publishes">The port in the address of this agent.</param>
     private async Task<bool> IsTakenAsync(int port, string scheme = "http", int publishes = 1)
     {
-        var member = new Member { Name = Nodes.Self, ApiUrl = $"{scheme}://127.0.0.1:{port}/patroni", LeaseId = 7 };
-        var store = new StoreInMemory { Opens = _store.Task, Cluster = Nodes.Cluster(Nodes.Self) with { Members = [member] } };
+        var member = new Member
+        {
+            Name = Nodes.Self,
+            ApiUrl = $"{scheme}://127.0.0.1:{port}/patroni",
+            LeaseId = 7,
+        };
+        var store = new StoreInMemory
+        {
+            Opens = _store.Task,
+            Cluster = Nodes.Cluster(Nodes.Self) with { Members = [member] },
+        };
         var identity = new NodeIdentity(Nodes.Self, "demo", "", $"{scheme}://127.0.0.1:{publishes}/patroni", null);
         var node = new LocalNode(identity, new("127.0.0.1", publishes), new("127.0.0.1", 2))
         {
@@ -89,7 +111,10 @@ public sealed class A_name_that_two_may_have : IDisposable
     {
         using var socket = await listener.AcceptSocketAsync(TestContext.Current.CancellationToken);
         await socket.ReceiveAsync(new byte[4096], TestContext.Current.CancellationToken);
-        await socket.SendAsync("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8.ToArray(), TestContext.Current.CancellationToken);
+        await socket.SendAsync(
+            "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"u8.ToArray(),
+            TestContext.Current.CancellationToken
+        );
     }
 
     private sealed class SilentLeases : INameLeases

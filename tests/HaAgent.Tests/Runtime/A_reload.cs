@@ -32,9 +32,12 @@ public sealed class A_reload : IDisposable
     public async Task Reaches_the_server_and_the_shells_between_its_beginning_and_its_end()
     {
         var settings = Open(Before);
-        Write(Before.Replace("4MB", "8MB", StringComparison.Ordinal)
-            .Replace("[local all all trust]", "[local all all reject]", StringComparison.Ordinal)
-            .Replace("INFO", "DEBUG", StringComparison.Ordinal));
+        Write(
+            Before
+                .Replace("4MB", "8MB", StringComparison.Ordinal)
+                .Replace("[local all all trust]", "[local all all reject]", StringComparison.Ordinal)
+                .Replace("INFO", "DEBUG", StringComparison.Ordinal)
+        );
 
         await ReloadAsync(settings);
 
@@ -57,7 +60,9 @@ public sealed class A_reload : IDisposable
 
     [Theory]
     [InlineData("name: [")]
-    [InlineData("name: a\nscope: demo\nrestapi: {listen: '127.0.0.1:8008'}\npostgresql: {data_dir: /x, listen: 'a:b:c'}")]
+    [InlineData(
+        "name: a\nscope: demo\nrestapi: {listen: '127.0.0.1:8008'}\npostgresql: {data_dir: /x, listen: 'a:b:c'}"
+    )]
     [InlineData("name: a\nscope: demo\nrestapi: {listen: 'nowhere'}\npostgresql: {data_dir: /x, listen: '*:5432'}")]
     public async Task Of_a_file_with_a_mistake_changes_nothing_and_ends_all_the_same(string yaml)
     {
@@ -76,8 +81,11 @@ public sealed class A_reload : IDisposable
         _witness.Fault = new InvalidOperationException("the shell broke");
         await ReloadAsync(settings);
         await Eventually.HoldsAsync(
-            "the fault is logged", TimeSpan.FromSeconds(20), () => log.Errors.Contains(_witness.Fault),
-            TestContext.Current.CancellationToken);
+            "the fault is logged",
+            TimeSpan.FromSeconds(20),
+            () => log.Errors.Contains(_witness.Fault),
+            TestContext.Current.CancellationToken
+        );
 
         _witness.Begin();
         await ReloadAsync(settings);
@@ -135,7 +143,8 @@ public sealed class A_reload : IDisposable
     {
         public List<string> Calls { get; } = [];
 
-        public TaskCompletionSource Ended { get; private set; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource Ended { get; private set; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <summary>Thrown by the next take-over.</summary>
         public Exception? Fault { get; set; }
@@ -187,7 +196,12 @@ public sealed class A_reload : IDisposable
         public bool IsEnabled(LogLevel logLevel) => true;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (exception is not null)
             {

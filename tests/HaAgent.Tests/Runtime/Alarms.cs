@@ -25,12 +25,16 @@ public sealed class Alarms : IDisposable
         using var now = Set("now", 0);
         using var early = Set("early", 20);
         await Eventually.HoldsAsync(
-            "all have fired", Soon, () => _fired.Count == 3, TestContext.Current.CancellationToken);
+            "all have fired",
+            Soon,
+            () => _fired.Count == 3,
+            TestContext.Current.CancellationToken
+        );
         Assert.Equal(["now", "early", "late"], _fired.Select(f => f.Name));
         Assert.All(_fired, f => Assert.Equal("haagent-alarms", f.Thread));
-        Assert.All(
-            _fired.Zip([0, 20, 1000]),
-            pair => Assert.InRange(pair.First.At - begun, TimeSpan.FromMilliseconds(pair.Second), Soon));
+        Assert.All(_fired.Zip([0, 20, 1000]), pair =>
+            Assert.InRange(pair.First.At - begun, TimeSpan.FromMilliseconds(pair.Second), Soon)
+        );
     }
 
     [Fact]
@@ -42,13 +46,19 @@ public sealed class Alarms : IDisposable
         dropped.Dispose();
         putOff.Change(TimeSpan.FromHours(1), Timeout.InfiniteTimeSpan);
         await Eventually.HoldsAsync(
-            "the last has fired", Soon, () => !_fired.IsEmpty, TestContext.Current.CancellationToken);
+            "the last has fired",
+            Soon,
+            () => !_fired.IsEmpty,
+            TestContext.Current.CancellationToken
+        );
         Assert.Equal("last", Assert.Single(_fired).Name);
     }
 
     [Fact]
-    public void Fire_once() => Assert.Throws<NotSupportedException>(
-        () => _alarms.CreateTimer(static _ => { }, null, TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(1)));
+    public void Fire_once() =>
+        Assert.Throws<NotSupportedException>(() =>
+            _alarms.CreateTimer(static _ => { }, null, TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(1))
+        );
 
     [Fact]
     public void Wake_the_loop_from_its_sleep_and_so_does_whoever_sets_it()
@@ -56,17 +66,21 @@ public sealed class Alarms : IDisposable
         using var pump = new LoopContext();
         var wake = new WakeUp();
         var woken = new List<(bool BySet, string? Thread)>();
-        var sleeping = new Thread(() => pump.Run(async () =>
+        var sleeping = new Thread(() =>
+            pump.Run(async () =>
+            {
+                await SleepAsync(Instant.Now(_alarms) + Moment);
+                using var setter = _alarms.CreateTimer(_ => wake.Set(), null, Moment, Timeout.InfiniteTimeSpan);
+                await SleepAsync(Instant.Never);
+                wake.Set();
+                wake.Set();
+                await SleepAsync(Instant.Never);
+                await SleepAsync(Instant.Now(_alarms) + Moment);
+            })
+        )
         {
-            await SleepAsync(Instant.Now(_alarms) + Moment);
-            using var setter = _alarms.CreateTimer(_ => wake.Set(), null, Moment, Timeout.InfiniteTimeSpan);
-            await SleepAsync(Instant.Never);
-            wake.Set();
-            wake.Set();
-            await SleepAsync(Instant.Never);
-            await SleepAsync(Instant.Now(_alarms) + Moment);
-        }))
-        { Name = "loop" };
+            Name = "loop",
+        };
         sleeping.Start();
         Assert.True(sleeping.Join(Soon), "the loop sleeps for ever");
         Assert.Equal([(false, "loop"), (true, "loop"), (true, "loop"), (false, "loop")], woken);
@@ -75,9 +89,11 @@ public sealed class Alarms : IDisposable
             woken.Add((await wake.SleepAsync(_alarms, until), Thread.CurrentThread.Name));
     }
 
-    private ITimer Set(string name, int milliseconds) => _alarms.CreateTimer(
-        _ => _fired.Enqueue((name, Instant.Now(_alarms), Thread.CurrentThread.Name ?? "")),
-        null,
-        TimeSpan.FromMilliseconds(milliseconds),
-        Timeout.InfiniteTimeSpan);
+    private ITimer Set(string name, int milliseconds) =>
+        _alarms.CreateTimer(
+            _ => _fired.Enqueue((name, Instant.Now(_alarms), Thread.CurrentThread.Name ?? "")),
+            null,
+            TimeSpan.FromMilliseconds(milliseconds),
+            Timeout.InfiniteTimeSpan
+        );
 }

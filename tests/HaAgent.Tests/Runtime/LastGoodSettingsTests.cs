@@ -97,20 +97,24 @@ public sealed class LastGoodSettingsTests : IDisposable
             $"the cached copy is {expected}",
             TimeSpan.FromSeconds(20),
             () => File.Exists(Cache) && File.ReadAllText(Cache) == expected,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
     }
 
     private SettingsSource Open(string dcs = "{}")
     {
         var file = _folder.File("haagent.yml");
-        File.WriteAllText(file, $$"""
+        File.WriteAllText(
+            file,
+            $$"""
             name: a
             scope: demo
             restapi: {listen: '127.0.0.1:8008'}
             etcd3: {host: '127.0.0.1:1'}
             bootstrap: {dcs: {{dcs}} }
             postgresql: {data_dir: '{{_folder.Path}}', listen: '127.0.0.1:5432'}
-            """);
+            """
+        );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _folder.Path };
         return new(AgentOptions.Load(LocalConfiguration.Load(file, environment), environment), _log);
     }

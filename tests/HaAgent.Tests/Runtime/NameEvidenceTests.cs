@@ -18,17 +18,21 @@ public class NameEvidenceTests
     }
 
     [Fact]
-    public void StaysUnknown_WhenOnlyTheConnectAddressMatches() => Assert.All(
-        [ApiAnswer.None, ApiAnswer.Refused, ApiAnswer.Unidentified],
-        answer => Assert.Equal(NameOwner.Unknown, (Copied with { Answer = answer }).Owner));
+    public void StaysUnknown_WhenOnlyTheConnectAddressMatches() =>
+        Assert.All([ApiAnswer.None, ApiAnswer.Refused, ApiAnswer.Unidentified], answer =>
+            Assert.Equal(NameOwner.Unknown, (Copied with { Answer = answer }).Owner)
+        );
 
     [Fact]
     public void StaysUnknown_WhenFrozenAgentMayHoldTheListenAddress() =>
         Assert.Equal(NameOwner.Unknown, (Copied with { IsListenAddress = true, IsLocalServer = true }).Owner);
 
     [Fact]
-    public void NamesThisNode_WhenProxyAnswersAfterRestart() => Assert.Equal(
-        NameOwner.ThisNode, (Copied with { Answer = ApiAnswer.Unidentified, AreLeasesRecorded = true }).Owner);
+    public void NamesThisNode_WhenProxyAnswersAfterRestart() =>
+        Assert.Equal(
+            NameOwner.ThisNode,
+            (Copied with { Answer = ApiAnswer.Unidentified, AreLeasesRecorded = true }).Owner
+        );
 
     [Fact]
     public void NamesThisNode_WhenReplacedAgentHasStoppedListening()
@@ -46,9 +50,11 @@ public class NameEvidenceTests
     [InlineData("127.0.0.2", "http://127.0.0.1:8008", false)]
     [InlineData("*", "http://127.0.0.1:8009", false)]
     [InlineData("*", "http://203.0.113.9:8008", false)]
-    public async Task ListenAddressCoversOnlyItsOwnSockets(string hosts, string url, bool expected) => Assert.Equal(
-        expected,
-        await new ListenAddress(hosts, 8008).CoversAsync(new(url), TimeProvider.System, CancellationToken.None));
+    public async Task ListenAddressCoversOnlyItsOwnSockets(string hosts, string url, bool expected) =>
+        Assert.Equal(
+            expected,
+            await new ListenAddress(hosts, 8008).CoversAsync(new(url), TimeProvider.System, CancellationToken.None)
+        );
 
     [Theory]
     [InlineData(19, 1ul, true)]

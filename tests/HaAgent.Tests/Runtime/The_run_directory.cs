@@ -20,7 +20,11 @@ public class The_lock_of_an_agent
         using (InstanceLock.Take(run.Path, "/data/a"))
         {
             var error = Assert.Throws<ConfigurationException>(() => InstanceLock.Take(run.Path, "/data/a"));
-            Assert.Contains($"(pid {Environment.ProcessId}) manages '/data/a' already", error.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                $"(pid {Environment.ProcessId}) manages '/data/a' already",
+                error.Message,
+                StringComparison.Ordinal
+            );
             using var other = InstanceLock.Take(run.Path, "/data/b");
         }
 
@@ -100,7 +104,10 @@ public class The_clock_of_the_agent
         var now = Instant.Now(clock);
         var after = LinuxClock.Nanoseconds(LinuxClock.Boottime);
         Assert.InRange(now.Ticks, before / 100, (after / 100) + 1);
-        var uptime = double.Parse(File.ReadAllText("/proc/uptime").Split(' ')[0], System.Globalization.CultureInfo.InvariantCulture);
+        var uptime = double.Parse(
+            File.ReadAllText("/proc/uptime").Split(' ')[0],
+            System.Globalization.CultureInfo.InvariantCulture
+        );
         Assert.InRange(now.Ticks / 1e7, uptime - 5, uptime + 5);
     }
 }
@@ -115,14 +122,19 @@ public class The_process
         var name = "";
         await LoopThread.Start("loop", () => name = Thread.CurrentThread.Name ?? "");
         Assert.Equal("loop", name);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => LoopThread.Start("loop", () => throw new InvalidOperationException()));
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            LoopThread.Start("loop", () => throw new InvalidOperationException())
+        );
     }
 
     [Fact]
     public async Task Completes_input_and_output_while_hundreds_of_work_items_block()
     {
         using var gate = new ManualResetEventSlim();
-        var blocked = Enumerable.Range(0, 200).Select(_ => Task.Run(() => gate.Wait(TimeSpan.FromSeconds(60)))).ToList();
+        var blocked = Enumerable
+            .Range(0, 200)
+            .Select(_ => Task.Run(() => gate.Wait(TimeSpan.FromSeconds(60))))
+            .ToList();
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
         var began = RunningApi.Clock.GetTimestamp();
         for (var i = 0; i < 20; i++)
@@ -131,7 +143,8 @@ public class The_process
         }
 
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"20 answers beside 200 blocked work items: {RunningApi.Clock.GetElapsedTime(began).TotalMilliseconds:0} ms");
+            $"20 answers beside 200 blocked work items: {RunningApi.Clock.GetElapsedTime(began).TotalMilliseconds:0} ms"
+        );
         Assert.Equal(200, blocked.Count(t => !t.IsCompleted));
         gate.Set();
         await Task.WhenAll(blocked);

@@ -27,14 +27,17 @@ public class The_switch_of_the_guard
     {
         using var folder = TempFolder.Create("guard");
         var file = Path.Join(folder.Path, "haagent.yml");
-        File.WriteAllText(file, $$"""
+        File.WriteAllText(
+            file,
+            $$"""
             scope: demo
             name: a
             etcd3: {hosts: "127.0.0.1:2379"}
             restapi: {listen: "127.0.0.1:8008"}
             postgresql: {listen: "127.0.0.1:5432", data_dir: {{folder.Path}}/data}
             {{section}}
-            """);
+            """
+        );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = folder.Path };
         if (variable is not null)
         {

@@ -11,7 +11,10 @@ namespace HaAgent.Tests.Runtime;
 public sealed class Times_that_this_program_cannot_carry : IDisposable
 {
     /// <summary>As if somebody had let the agent's alarms be late by so much.</summary>
-    private static readonly SafetyConstants Edited = SettingsSource.OwnConstants with { LatestAlarm = TimeSpan.FromSeconds(3) };
+    private static readonly SafetyConstants Edited = SettingsSource.OwnConstants with
+    {
+        LatestAlarm = TimeSpan.FromSeconds(3),
+    };
 
     private readonly TempFolder _folder = TempFolder.Create("times");
 
@@ -24,7 +27,11 @@ public sealed class Times_that_this_program_cannot_carry : IDisposable
         {
             for (var retry = 1; retry <= (ttl - 1) / 2; retry++)
             {
-                var timing = new Timing(TimeSpan.FromSeconds(ttl), TimeSpan.FromSeconds(ttl - (2 * retry)), TimeSpan.FromSeconds(retry));
+                var timing = new Timing(
+                    TimeSpan.FromSeconds(ttl),
+                    TimeSpan.FromSeconds(ttl - (2 * retry)),
+                    TimeSpan.FromSeconds(retry)
+                );
                 Assert.Null(SafetyProof.Problem(timing, SettingsSource.OwnConstants));
             }
         }
@@ -51,7 +58,9 @@ public sealed class Times_that_this_program_cannot_carry : IDisposable
     private SettingsSource Open(string timing)
     {
         var file = _folder.File("haagent.yml");
-        File.WriteAllText(file, $$"""
+        File.WriteAllText(
+            file,
+            $$"""
             name: a
             scope: demo
             restapi: {listen: '127.0.0.1:8008'}
@@ -59,8 +68,13 @@ public sealed class Times_that_this_program_cannot_carry : IDisposable
             bootstrap:
               dcs: { {{timing}} }
             postgresql: {data_dir: /nowhere/data, listen: '127.0.0.1:5432'}
-            """);
+            """
+        );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _folder.Path };
-        return new(AgentOptions.Load(LocalConfiguration.Load(file, environment), environment), NullLogger.Instance, Edited);
+        return new(
+            AgentOptions.Load(LocalConfiguration.Load(file, environment), environment),
+            NullLogger.Instance,
+            Edited
+        );
     }
 }

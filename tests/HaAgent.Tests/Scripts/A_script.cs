@@ -68,7 +68,11 @@ public sealed class A_script : IDisposable
     public async Task Has_ended_though_a_daemon_of_its_lives_on()
     {
         var result = await _script.RunAsync(
-            "it", ScriptFolder.Shell($"sleep 1000 & {_folder.Writing("$!")[2]}"), TimeSpan.FromSeconds(20), Stop);
+            "it",
+            ScriptFolder.Shell($"sleep 1000 & {_folder.Writing("$!")[2]}"),
+            TimeSpan.FromSeconds(20),
+            Stop
+        );
         Assert.True(result.Done, result.Detail);
         var daemon = Assert.Single(_folder.Lines);
         Assert.True(Directory.Exists($"/proc/{daemon}"));

@@ -50,7 +50,10 @@ public sealed class Callbacks : IDisposable
         await _folder.HasAsync("reload ends");
         _folder.Open("change");
         await _folder.HasAsync("second reload");
-        Assert.Equal(["reload begins", "change begins", "reload ends", "change ends", "start", "second reload"], _folder.Lines);
+        Assert.Equal(
+            ["reload begins", "change begins", "reload ends", "change ends", "start", "second reload"],
+            _folder.Lines
+        );
     }
 
     /// <summary>A script that goes by the role would take the address back, or give it away.</summary>
@@ -58,7 +61,11 @@ public sealed class Callbacks : IDisposable
     [InlineData(PostgresRole.Primary, CallbackKind.OnStop, PostgresRole.Primary)]
     [InlineData(PostgresRole.Primary, CallbackKind.OnRoleChange, PostgresRole.Replica)]
     [InlineData(PostgresRole.Replica, CallbackKind.OnRoleChange, PostgresRole.Primary)]
-    public async Task Of_a_reload_are_dropped_when_the_role_they_name_is_over(PostgresRole role, CallbackKind kind, PostgresRole next)
+    public async Task Of_a_reload_are_dropped_when_the_role_they_name_is_over(
+        PostgresRole role,
+        CallbackKind kind,
+        PostgresRole next
+    )
     {
         Tell(CallbackKind.OnStart, PostgresRole.Replica, _folder.Gated("start"));
         await _folder.HasAsync("start begins");

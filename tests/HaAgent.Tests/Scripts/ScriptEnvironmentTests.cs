@@ -19,7 +19,8 @@ public class ScriptEnvironmentTests
                 "on_start",
                 folder.Writing($"${{{name}:-unset}}"),
                 TimeSpan.FromMinutes(1),
-                TestContext.Current.CancellationToken);
+                TestContext.Current.CancellationToken
+            );
         }
         finally
         {

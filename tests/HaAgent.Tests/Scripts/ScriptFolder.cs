@@ -17,8 +17,10 @@ internal sealed class ScriptFolder : IDisposable
     public void Dispose() => _folder.Dispose();
 
     /// <summary>Writes "name begins", and "name ends" when its gate is open.</summary>
-    public ImmutableArray<string> Gated(string name) => Shell(
-        $"echo '{name} begins' >> '{Journal}'; while [ ! -e '{Gate(name)}' ]; do sleep 0.01; done; echo '{name} ends' >> '{Journal}'");
+    public ImmutableArray<string> Gated(string name) =>
+        Shell(
+            $"echo '{name} begins' >> '{Journal}'; while [ ! -e '{Gate(name)}' ]; do sleep 0.01; done; echo '{name} ends' >> '{Journal}'"
+        );
 
     /// <summary>Writes one line.</summary>
     public ImmutableArray<string> Writing(string line) => Shell($"echo \"{line}\" >> '{Journal}'");
@@ -27,11 +29,21 @@ internal sealed class ScriptFolder : IDisposable
 
     public void Open(string name) => File.WriteAllText(Gate(name), "");
 
-    public Task<TimeSpan> HasAsync(string line) => Eventually.HoldsAsync(
-        $"a script wrote: {line}", Soon, () => Lines.Contains(line), TestContext.Current.CancellationToken);
+    public Task<TimeSpan> HasAsync(string line) =>
+        Eventually.HoldsAsync(
+            $"a script wrote: {line}",
+            Soon,
+            () => Lines.Contains(line),
+            TestContext.Current.CancellationToken
+        );
 
-    public static Task<TimeSpan> IsGoneAsync(string pid) => Eventually.HoldsAsync(
-        $"process {pid} is gone, and reaped", Soon, () => !Directory.Exists($"/proc/{pid}"), TestContext.Current.CancellationToken);
+    public static Task<TimeSpan> IsGoneAsync(string pid) =>
+        Eventually.HoldsAsync(
+            $"process {pid} is gone, and reaped",
+            Soon,
+            () => !Directory.Exists($"/proc/{pid}"),
+            TestContext.Current.CancellationToken
+        );
 
     private string Gate(string name) => _folder.File($"gate {name}");
 }

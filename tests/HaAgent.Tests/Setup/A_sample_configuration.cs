@@ -22,13 +22,23 @@ public sealed class A_sample_configuration : IDisposable
         Assert.Equal((0, ""), (run.ExitCode, run.Err));
         Assert.False(run.Out.EndsWith('\n'));
         var root = Yaml11.Parse(run.Out, "sample")!.AsObject();
-        Assert.Equal(["scope", "name", "log", "restapi", "etcd3", "bootstrap", "postgresql", "tags"], root.Select(section => section.Key));
-        Assert.Equal(["loop_wait", "retry_timeout", "ttl", "postgresql"], root["bootstrap"]!["dcs"]!.AsObject().Select(setting => setting.Key));
+        Assert.Equal(
+            ["scope", "name", "log", "restapi", "etcd3", "bootstrap", "postgresql", "tags"],
+            root.Select(section => section.Key)
+        );
+        Assert.Equal(
+            ["loop_wait", "retry_timeout", "ttl", "postgresql"],
+            root["bootstrap"]!["dcs"]!.AsObject().Select(setting => setting.Key)
+        );
         Assert.Contains("\n\nrestapi:\n", run.Out, StringComparison.Ordinal);
-        Assert.Equal(("#FIXME", "replicator", "rewind_user"), (
-            (string?)root["scope"],
-            (string?)root["postgresql"]!["authentication"]!["replication"]!["username"],
-            (string?)root["postgresql"]!["authentication"]!["rewind"]!["username"]));
+        Assert.Equal(
+            ("#FIXME", "replicator", "rewind_user"),
+            (
+                (string?)root["scope"],
+                (string?)root["postgresql"]!["authentication"]!["replication"]!["username"],
+                (string?)root["postgresql"]!["authentication"]!["rewind"]!["username"]
+            )
+        );
     }
 
     [Fact]
@@ -37,13 +47,25 @@ public sealed class A_sample_configuration : IDisposable
         var file = Path.Combine(_folder.Path, "new folder", "haagent.yml");
         const string Password = "it's 100% \\ \"secret\"";
         var run = await WithAsync(
-            new() { ["PATRONI_SCOPE"] = "demo", ["PATRONI_SUPERUSER_PASSWORD"] = Password, ["PATRONI_ETCD3_HOSTS"] = "10.0.0.1:2379" },
-            "--generate-sample-config", file);
+            new()
+            {
+                ["PATRONI_SCOPE"] = "demo",
+                ["PATRONI_SUPERUSER_PASSWORD"] = Password,
+                ["PATRONI_ETCD3_HOSTS"] = "10.0.0.1:2379",
+            },
+            "--generate-sample-config",
+            file
+        );
 
         Assert.Equal((0, ""), (run.ExitCode, run.Out));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
-        var root = Yaml11.Parse(await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken), "sample")!.AsObject();
-        Assert.Equal(("demo", Password), ((string?)root["scope"], (string?)root["postgresql"]!["authentication"]!["superuser"]!["password"]));
+        var root = Yaml11
+            .Parse(await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken), "sample")!
+            .AsObject();
+        Assert.Equal(
+            ("demo", Password),
+            ((string?)root["scope"], (string?)root["postgresql"]!["authentication"]!["superuser"]!["password"])
+        );
         Assert.Equal("10.0.0.1:2379", (string?)root["etcd3"]!["hosts"]![0]);
         Assert.DoesNotContain("secret", run.Err, StringComparison.Ordinal);
         Assert.Contains("postgresql.authentication.replication.password", run.Err, StringComparison.Ordinal); // is still to be filled in
@@ -67,7 +89,11 @@ public sealed class A_sample_configuration : IDisposable
     public async Task Is_refused_by_the_validation_for_what_nobody_has_filled_in_and_for_nothing_else()
     {
         var sample = Yaml11.Parse((await RunAsync("--generate-sample-config")).Out, "sample")!.AsObject();
-        sample["restapi"] = new JsonObject { ["listen"] = $"127.0.0.1:{Ports.Lease()}", ["connect_address"] = "192.0.2.1:8008" };
+        sample["restapi"] = new JsonObject
+        {
+            ["listen"] = $"127.0.0.1:{Ports.Lease()}",
+            ["connect_address"] = "192.0.2.1:8008",
+        };
         sample["postgresql"]!["listen"] = $"127.0.0.1:{Ports.Lease()}";
         sample["postgresql"]!["connect_address"] = "192.0.2.1:5432";
         sample["postgresql"]!["bin_dir"] = Testing.Postgres.PostgresInstallation.BinDirectory;
@@ -77,11 +103,20 @@ public sealed class A_sample_configuration : IDisposable
         var run = await RunAsync("--validate-config", file);
 
         Assert.Equal(1, run.ExitCode);
-        Assert.All(run.Err.TrimEnd().Split('\n'), line => Assert.Contains("= '#FIXME': this is the placeholder", line, StringComparison.Ordinal));
+        Assert.All(run.Err.TrimEnd().Split('\n'), line =>
+            Assert.Contains("= '#FIXME': this is the placeholder", line, StringComparison.Ordinal)
+        );
         Assert.Equal(
-            ["etcd3.hosts", "postgresql.authentication.replication.password", "postgresql.authentication.rewind.password",
-                "postgresql.authentication.superuser.password", "postgresql.data_dir", "scope"],
-            run.Err.TrimEnd().Split('\n').Select(line => line.Split(' ')[0]).Order(StringComparer.Ordinal));
+            [
+                "etcd3.hosts",
+                "postgresql.authentication.replication.password",
+                "postgresql.authentication.rewind.password",
+                "postgresql.authentication.superuser.password",
+                "postgresql.data_dir",
+                "scope",
+            ],
+            run.Err.TrimEnd().Split('\n').Select(line => line.Split(' ')[0]).Order(StringComparer.Ordinal)
+        );
     }
 
     [Theory]

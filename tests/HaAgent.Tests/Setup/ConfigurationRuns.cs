@@ -22,7 +22,8 @@ internal sealed class ConfigurationRuns : IDisposable
     /// <param name="binDirectory">Null selects the installed PostgreSQL.</param>
     public ConfigurationRuns(string? binDirectory = null)
     {
-        _valid = Parse($$"""
+        _valid = Parse(
+            $$"""
             scope: demo
             name: a
             restapi: {listen: '127.0.0.1:{{Ports.Lease()}}', connect_address: '192.0.2.1:8008'}
@@ -36,7 +37,8 @@ internal sealed class ConfigurationRuns : IDisposable
               bin_dir: '{{binDirectory ?? PostgresInstallation.BinDirectory}}'
               parameters: {work_mem: 4MB}
               authentication: {superuser: {username: postgres}, replication: {username: replicator} }
-            """);
+            """
+        );
         Environment = new() { ["RUNTIME_DIRECTORY"] = _folder.Path };
         Write("{}");
         Running = Load();
@@ -65,29 +67,32 @@ internal sealed class ConfigurationRuns : IDisposable
         System.IO.File.WriteAllText(File, JsonText.Spaced(root)); // JSON is YAML
     }
 
-    public Task<string> ValidateAsync() => ErrorOfAsync(async () =>
-    {
-        var local = LocalConfiguration.Load(File, Environment);
-        var lines = await ConfigurationValidator.ValidateAsync(local, "", ignoreListenPort: true, Stop);
-        var rehearsal = await StartRehearsal.RunAsync(local, lines, ignoreListenPort: true, Stop);
-        _ = ConfigurationValidator.Print(local);
-        return string.Join('\n', lines.Concat(rehearsal.Problems));
-    });
+    public Task<string> ValidateAsync() =>
+        ErrorOfAsync(async () =>
+        {
+            var local = LocalConfiguration.Load(File, Environment);
+            var lines = await ConfigurationValidator.ValidateAsync(local, "", ignoreListenPort: true, Stop);
+            var rehearsal = await StartRehearsal.RunAsync(local, lines, ignoreListenPort: true, Stop);
+            _ = ConfigurationValidator.Print(local);
+            return string.Join('\n', lines.Concat(rehearsal.Problems));
+        });
 
-    public Task<string> StartAsync() => ErrorOfAsync(async () =>
-    {
-        _ = await StartupCheck.RunAsync(LocalConfiguration.Load(File, Environment), Stop);
-        Use(Load());
-        return "";
-    });
+    public Task<string> StartAsync() =>
+        ErrorOfAsync(async () =>
+        {
+            _ = await StartupCheck.RunAsync(LocalConfiguration.Load(File, Environment), Stop);
+            Use(Load());
+            return "";
+        });
 
-    public Task<string> ReloadAsync() => ErrorOfAsync(() =>
-    {
-        var options = Running.Local.Reload() is { } fresh ? Running.Reloaded(fresh) : Running;
-        Use(options);
-        Running = options;
-        return Task.FromResult("");
-    });
+    public Task<string> ReloadAsync() =>
+        ErrorOfAsync(() =>
+        {
+            var options = Running.Local.Reload() is { } fresh ? Running.Reloaded(fresh) : Running;
+            Use(options);
+            Running = options;
+            return Task.FromResult("");
+        });
 
     public AgentOptions Load() => AgentOptions.Load(LocalConfiguration.Load(File, Environment), Environment);
 

@@ -10,14 +10,50 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
 {
     private static readonly string[] Variables =
     [
-        "NAME", "SCOPE", "NAMESPACE", "THREAD_POOL_SIZE", "SCOPE_HOST", "LOG_LEVEL", "LOG_FORMAT", "LOG_LOGGERS",
-        "LOG_STATIC_FIELDS", "LOG_MODE", "LOG_FILE_SIZE", "LOG_DIR", "RESTAPI_LISTEN", "RESTAPI_CONNECT_ADDRESS",
-        "RESTAPI_USERNAME", "RESTAPI_PASSWORD_FILE", "RESTAPI_CERTFILE", "RESTAPI_HTTP_EXTRA_HEADERS",
-        "RESTAPI_ALLOWLIST_INCLUDE_MEMBERS", "RESTAPI_REQUEST_QUEUE_SIZE", "CTL_INSECURE", "CTL_CACERT", "CTL_KEY",
-        "ETCD3_HOSTS", "ETCD3_URL", "ETCD3_PORT", "ETCD3_PROTOCOL", "ETCD3_SRV", "ETCD3_USE_PROXIES", "ETCD_HOST",
-        "ETCD3_PASSWORD_CREDENTIAL", "POSTGRESQL_LISTEN", "POSTGRESQL_DATA_DIR", "POSTGRESQL_PGPASS",
-        "POSTGRESQL_BIN_POSTGRES", "SUPERUSER_SSLMODE", "REWIND_PASSWORD", "RAFT_MIN_TIMEOUT", "CITUS_GROUP",
-        "KUBERNETES_LABELS", "GUARD", "SCRIPT_TIMEOUT", "_", "",
+        "NAME",
+        "SCOPE",
+        "NAMESPACE",
+        "THREAD_POOL_SIZE",
+        "SCOPE_HOST",
+        "LOG_LEVEL",
+        "LOG_FORMAT",
+        "LOG_LOGGERS",
+        "LOG_STATIC_FIELDS",
+        "LOG_MODE",
+        "LOG_FILE_SIZE",
+        "LOG_DIR",
+        "RESTAPI_LISTEN",
+        "RESTAPI_CONNECT_ADDRESS",
+        "RESTAPI_USERNAME",
+        "RESTAPI_PASSWORD_FILE",
+        "RESTAPI_CERTFILE",
+        "RESTAPI_HTTP_EXTRA_HEADERS",
+        "RESTAPI_ALLOWLIST_INCLUDE_MEMBERS",
+        "RESTAPI_REQUEST_QUEUE_SIZE",
+        "CTL_INSECURE",
+        "CTL_CACERT",
+        "CTL_KEY",
+        "ETCD3_HOSTS",
+        "ETCD3_URL",
+        "ETCD3_PORT",
+        "ETCD3_PROTOCOL",
+        "ETCD3_SRV",
+        "ETCD3_USE_PROXIES",
+        "ETCD_HOST",
+        "ETCD3_PASSWORD_CREDENTIAL",
+        "POSTGRESQL_LISTEN",
+        "POSTGRESQL_DATA_DIR",
+        "POSTGRESQL_PGPASS",
+        "POSTGRESQL_BIN_POSTGRES",
+        "SUPERUSER_SSLMODE",
+        "REWIND_PASSWORD",
+        "RAFT_MIN_TIMEOUT",
+        "CITUS_GROUP",
+        "KUBERNETES_LABELS",
+        "GUARD",
+        "SCRIPT_TIMEOUT",
+        "_",
+        "",
     ];
 
     /// <summary>The programs are missing, so that validation starts no process.</summary>
@@ -27,18 +63,18 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
 
     [Fact]
     public void ValidationReportsAnySettings() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
-    {
-        File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
-        _ = Run(_runs.ValidateAsync);
-    });
+        {
+            File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
+            _ = Run(_runs.ValidateAsync);
+        });
 
     [Fact]
     public void AReloadAcceptsAnySettings_ThatAStartAccepts() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
-    {
-        File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
-        var (start, reload) = (Run(_runs.StartAsync), Run(_runs.ReloadAsync));
-        Assert.True(start != "" || reload == "", reload);
-    });
+        {
+            File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
+            var (start, reload) = (Run(_runs.StartAsync), Run(_runs.ReloadAsync));
+            Assert.True(start != "" || reload == "", reload);
+        });
 
     [Fact]
     public void AReloadHandlesDamagedBytes()
@@ -77,10 +113,11 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
         });
     }
 
-    private static Gen<string> ValueOf(string name) => HostileYaml.IsAddress(name)
-        ? HostileYaml.Address.Where(yaml => yaml.StartsWith('\'')).Select(yaml => yaml.Trim('\''))
-        : Gen.Select(HostileYaml.Scalar, Gen.OneOf("{0}", "{0}", "a: {0}", "[{0}", "- {0}", "{0}\ufffd"))
-            .Select((yaml, form) => form.Replace("{0}", yaml.Trim('\''), StringComparison.Ordinal));
+    private static Gen<string> ValueOf(string name) =>
+        HostileYaml.IsAddress(name)
+            ? HostileYaml.Address.Where(yaml => yaml.StartsWith('\'')).Select(yaml => yaml.Trim('\''))
+            : Gen.Select(HostileYaml.Scalar, Gen.OneOf("{0}", "{0}", "a: {0}", "[{0}", "- {0}", "{0}\ufffd"))
+                .Select((yaml, form) => form.Replace("{0}", yaml.Trim('\''), StringComparison.Ordinal));
 
     private static string Run(Func<Task<string>> run)
     {

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
-using HaAgent.Runtime;
 using HaAgent.Guard;
+using HaAgent.Runtime;
 using HaAgent.Systemd;
 using HaAgent.Testing;
 using HaAgent.Tests.Given;
@@ -18,7 +18,10 @@ public class Notifications
     {
         using var folder = TempFolder.Create("run");
         var name = isAbstract ? $"@haagent-test-{Guid.NewGuid():N}" : Path.Join(folder.Path, "notify");
-        using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 20_000 };
+        using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified)
+        {
+            ReceiveTimeout = 20_000,
+        };
         manager.Bind(new UnixDomainSocketEndPoint(isAbstract ? "\0" + name[1..] : name));
         using var notify = new SdNotify(name, "30000000");
         Assert.Equal(TimeSpan.FromSeconds(30), notify.WatchdogInterval);
@@ -72,7 +75,10 @@ public class Notifications
         var name = Path.Join(folder.Path, "notify");
         using var notify = new SdNotify(name, null);
         Assert.False(notify.Ready());
-        using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 20_000 };
+        using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified)
+        {
+            ReceiveTimeout = 20_000,
+        };
         manager.Bind(new UnixDomainSocketEndPoint(name));
         Assert.True(notify.Watchdog());
         Assert.True(notify.Watchdog());

@@ -38,7 +38,9 @@ public sealed class The_state_of_the_service : IAsyncDisposable
         _state.TurnCompleted("waiting", LoopWait);
         _state.TurnCompleted("leading", LoopWait);
         Assert.Equal(
-            ["WATCHDOG=1", "READY=1 STATUS=waiting", "WATCHDOG=1", "WATCHDOG=1", "STATUS=leading"], await ToldAsync(5));
+            ["WATCHDOG=1", "READY=1 STATUS=waiting", "WATCHDOG=1", "WATCHDOG=1", "STATUS=leading"],
+            await ToldAsync(5)
+        );
     }
 
     [Fact]
@@ -74,7 +76,11 @@ public sealed class The_state_of_the_service : IAsyncDisposable
     private async Task<IReadOnlyList<string>> ToldAsync(int count)
     {
         await Eventually.HoldsAsync(
-            $"{count} messages", TimeSpan.FromSeconds(20), () => _manager.Count >= count, TestContext.Current.CancellationToken);
+            $"{count} messages",
+            TimeSpan.FromSeconds(20),
+            () => _manager.Count >= count,
+            TestContext.Current.CancellationToken
+        );
         return [.. _manager.Taken.Select(n => n.ToString())];
     }
 }

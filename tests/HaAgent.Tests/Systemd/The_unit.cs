@@ -73,10 +73,18 @@ public class The_unit
         }
 
         var verified = await Command.RunAsync(
-            InstalledPrograms.SystemdAnalyze, ["verify", "--root=" + root.Path, "--man=no", "haagent.service"], Soon,
-            environment: new Dictionary<string, string?> { ["LC_ALL"] = "C", ["SYSTEMD_LOG_LEVEL"] = "warning" });
+            InstalledPrograms.SystemdAnalyze,
+            ["verify", "--root=" + root.Path, "--man=no", "haagent.service"],
+            Soon,
+            environment: new Dictionary<string, string?> { ["LC_ALL"] = "C", ["SYSTEMD_LOG_LEVEL"] = "warning" }
+        );
         var said = verified.Err.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        return [.. said.Select(line => line.StartsWith(root.Path, StringComparison.Ordinal) ? line.Split(": ", 2)[1] : line)];
+        return
+        [
+            .. said.Select(line =>
+                line.StartsWith(root.Path, StringComparison.Ordinal) ? line.Split(": ", 2)[1] : line
+            ),
+        ];
     }
 
     private static async Task<bool> KnowsNotifyReloadAsync()

@@ -15,7 +15,11 @@ public static class FailoverRecordWriter
 
     /// <summary>Names that are nobody's and a missing time are left out.</summary>
     public static string Write(
-        NodeName leader, NodeName candidate, DateTimeOffset? scheduledAt, bool allowSlotLoss = false)
+        NodeName leader,
+        NodeName candidate,
+        DateTimeOffset? scheduledAt,
+        bool allowSlotLoss = false
+    )
     {
         var record = new JsonObject();
         if (!leader.IsNobody)

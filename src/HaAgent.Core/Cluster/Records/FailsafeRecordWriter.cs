@@ -11,8 +11,18 @@ public static class FailsafeRecordWriter
     public static string Question(NodeIdentity asks, string apiUrl, IEnumerable<KeyValuePair<string, Lsn>> slots)
     {
         ArgumentNullException.ThrowIfNull(asks);
-        var positions = new JsonObject(slots.Select(slot => KeyValuePair.Create(slot.Key, (JsonNode?)slot.Value.Value)));
-        return JsonText.Compact(new JsonObject { ["name"] = asks.Name.Value, ["conn_url"] = asks.ConnUrl, ["api_url"] = apiUrl, ["slots"] = positions });
+        var positions = new JsonObject(
+            slots.Select(slot => KeyValuePair.Create(slot.Key, (JsonNode?)slot.Value.Value))
+        );
+        return JsonText.Compact(
+            new JsonObject
+            {
+                ["name"] = asks.Name.Value,
+                ["conn_url"] = asks.ConnUrl,
+                ["api_url"] = apiUrl,
+                ["slots"] = positions,
+            }
+        );
     }
 
     /// <param name="apiUrls">Member name to API URL, in the order to be written; the own name included.</param>

@@ -17,7 +17,8 @@ public static class StatusRecordWriter
         IEnumerable<KeyValuePair<string, Lsn>> slots,
         IEnumerable<string> retainSlots,
         Timeline timeline = default,
-        IEnumerable<KeyValuePair<string, Lsn>>? flushed = null)
+        IEnumerable<KeyValuePair<string, Lsn>>? flushed = null
+    )
     {
         var record = new JsonObject { ["optime"] = optime.Value };
         var positions = new JsonObject();
@@ -44,7 +45,8 @@ public static class StatusRecordWriter
 
         if (timeline.IsKnown)
         {
-            var members = (flushed ?? []).OrderBy(member => member.Key, StringComparer.Ordinal)
+            var members = (flushed ?? [])
+                .OrderBy(member => member.Key, StringComparer.Ordinal)
                 .Select(member => KeyValuePair.Create(member.Key, (JsonNode?)member.Value.Value));
             record["haagent"] = new JsonObject { ["timeline"] = timeline.Value, ["flushed"] = new JsonObject(members) };
         }

@@ -11,12 +11,19 @@ public static class SyncRecordWriter
     /// <param name="standbys">In any order. The leader's own name is left out.</param>
     public static string Write(NodeName leader, int quorum, IEnumerable<string> standbys)
     {
-        var names = string.Join(',', standbys.Where(name => !name.Equals(leader.Value, StringComparison.OrdinalIgnoreCase)).Order(StringComparer.Ordinal));
-        return JsonText.Compact(new JsonObject
-        {
-            ["leader"] = leader.Value,
-            ["quorum"] = quorum,
-            ["sync_standby"] = names.Length > 0 ? names : null,
-        });
+        var names = string.Join(
+            ',',
+            standbys
+                .Where(name => !name.Equals(leader.Value, StringComparison.OrdinalIgnoreCase))
+                .Order(StringComparer.Ordinal)
+        );
+        return JsonText.Compact(
+            new JsonObject
+            {
+                ["leader"] = leader.Value,
+                ["quorum"] = quorum,
+                ["sync_standby"] = names.Length > 0 ? names : null,
+            }
+        );
     }
 }

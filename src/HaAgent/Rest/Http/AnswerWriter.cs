@@ -63,5 +63,7 @@ internal sealed class AnswerWriter(PipeWriter wire, ReplyWriter form) : PipeWrit
 
     /// <summary>To a client of HTTP/2 it writes a frame of that protocol.</summary>
     private static HttpReply Refusal(ReadOnlySpan<byte> head) =>
-        head.StartsWith("HTTP/1.1 "u8) && Utf8Parser.TryParse(head[9..], out int code, out _) ? HttpReply.ErrorPage(code) : HttpReply.ErrorPage(505);
+        head.StartsWith("HTTP/1.1 "u8) && Utf8Parser.TryParse(head[9..], out int code, out _)
+            ? HttpReply.ErrorPage(code)
+            : HttpReply.ErrorPage(505);
 }

@@ -271,8 +271,9 @@ internal sealed class ClientConnection : ConnectionContext
             connection.ReadAsync(buffer, cancellationToken);
 
         public override ValueTask WriteAsync(
-            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-            connection.WriteAsync(buffer, cancellationToken);
+            ReadOnlyMemory<byte> buffer,
+            CancellationToken cancellationToken = default
+        ) => connection.WriteAsync(buffer, cancellationToken);
 
         public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

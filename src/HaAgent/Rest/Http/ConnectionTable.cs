@@ -215,8 +215,8 @@ internal sealed class ConnectionTable : IDisposable
 
         if (_open > _maxConnections || (_bytes > MaxBytes && _open > 1))
         {
-            return _clients.Values
-                .Where(client => client.Open.Count > 0)
+            return _clients
+                .Values.Where(client => client.Open.Count > 0)
                 .MinBy(client => (-client.Weight, client.LastActive));
         }
 

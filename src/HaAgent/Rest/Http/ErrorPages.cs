@@ -14,44 +14,46 @@ internal static class ErrorPages
         Page(501, $"Unsupported method ('{method}')", Explanation(501));
 
     /// <summary>The standard phrase of a status line.</summary>
-    public static string Reason(int code) => code switch
-    {
-        200 => "OK",
-        202 => "Accepted",
-        400 => "Bad Request",
-        401 => "Unauthorized",
-        403 => "Forbidden",
-        404 => "Not Found",
-        408 => "Request Timeout",
-        409 => "Conflict",
-        411 => "Length Required",
-        412 => "Precondition Failed",
-        413 => "Content Too Large",
-        414 => "URI Too Long",
-        422 => "Unprocessable Entity",
-        431 => "Request Header Fields Too Large",
-        500 => "Internal Server Error",
-        501 => "Not Implemented",
-        502 => "Bad Gateway",
-        503 => "Service Unavailable",
-        505 => "HTTP Version Not Supported",
-        _ => "Unknown",
-    };
+    public static string Reason(int code) =>
+        code switch
+        {
+            200 => "OK",
+            202 => "Accepted",
+            400 => "Bad Request",
+            401 => "Unauthorized",
+            403 => "Forbidden",
+            404 => "Not Found",
+            408 => "Request Timeout",
+            409 => "Conflict",
+            411 => "Length Required",
+            412 => "Precondition Failed",
+            413 => "Content Too Large",
+            414 => "URI Too Long",
+            422 => "Unprocessable Entity",
+            431 => "Request Header Fields Too Large",
+            500 => "Internal Server Error",
+            501 => "Not Implemented",
+            502 => "Bad Gateway",
+            503 => "Service Unavailable",
+            505 => "HTTP Version Not Supported",
+            _ => "Unknown",
+        };
 
-    private static string Explanation(int code) => code switch
-    {
-        400 => "The request is malformed or its body is not what this endpoint takes",
-        409 => "The stored value was changed by somebody else meanwhile; repeat the request",
-        411 => "The request needs a Content-Length header",
-        413 => "The body is larger than this endpoint takes",
-        414 => "The request line is too long",
-        431 => "There are too many header fields, or they are too long",
-        501 => "Server does not support this operation",
-        502 => "What was asked for is not there, or could not be written",
-        503 => "What was asked for cannot be had at present",
-        505 => "This server speaks HTTP/1",
-        _ => Reason(code),
-    };
+    private static string Explanation(int code) =>
+        code switch
+        {
+            400 => "The request is malformed or its body is not what this endpoint takes",
+            409 => "The stored value was changed by somebody else meanwhile; repeat the request",
+            411 => "The request needs a Content-Length header",
+            413 => "The body is larger than this endpoint takes",
+            414 => "The request line is too long",
+            431 => "There are too many header fields, or they are too long",
+            501 => "Server does not support this operation",
+            502 => "What was asked for is not there, or could not be written",
+            503 => "What was asked for cannot be had at present",
+            505 => "This server speaks HTTP/1",
+            _ => Reason(code),
+        };
 
     private static HttpReply Page(int code, string message, string explanation)
     {
@@ -71,7 +73,10 @@ internal static class ErrorPages
             </html>
 
             """;
-        return new(code, ReplyShape.ErrorPage, "text/html;charset=utf-8", Encoding.UTF8.GetBytes(html)) { Closes = true };
+        return new(code, ReplyShape.ErrorPage, "text/html;charset=utf-8", Encoding.UTF8.GetBytes(html))
+        {
+            Closes = true,
+        };
     }
 
     // Quotes stay as they are: the CLI looks for them.

@@ -46,9 +46,7 @@ internal static class FirstHead
     private static SequencePosition AfterEmptyLines(in ReadOnlySequence<byte> buffer)
     {
         var reader = new SequenceReader<byte>(buffer);
-        while (reader.IsNext((byte)'\n', advancePast: true) || reader.IsNext("\r\n"u8, advancePast: true))
-        {
-        }
+        while (reader.IsNext((byte)'\n', advancePast: true) || reader.IsNext("\r\n"u8, advancePast: true)) { }
 
         return reader.Position;
     }

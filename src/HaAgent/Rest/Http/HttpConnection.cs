@@ -16,7 +16,8 @@ internal sealed record ConnectionParts(
     ReplyWriter SecureWriter,
     TlsDoor Tls,
     TimeProvider Clock,
-    TimeSpan ClientTimeout)
+    TimeSpan ClientTimeout
+)
 {
     public required ILogger Logger { get; init; }
 
@@ -32,11 +33,18 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
 {
     // Wait for data with an empty buffer first, so that an idle connection holds no buffer.
     private static readonly StreamPipeReaderOptions ReaderOptions = new(leaveOpen: true, useZeroByteReads: true);
-    private static readonly StreamPipeWriterOptions WriterOptions =
-        new(minimumBufferSize: ClientConnection.WriteBufferSize, leaveOpen: true);
+    private static readonly StreamPipeWriterOptions WriterOptions = new(
+        minimumBufferSize: ClientConnection.WriteBufferSize,
+        leaveOpen: true
+    );
 
-    private static readonly HttpReply TooManyActions =
-        HttpReply.Text(503, "Too many requests are in progress; try again later") with { Closes = true };
+    private static readonly HttpReply TooManyActions = HttpReply.Text(
+        503,
+        "Too many requests are in progress; try again later"
+    ) with
+    {
+        Closes = true,
+    };
 
     private readonly TlsIdentity? _identity = parts.Tls.Current;
     private TlsConnection? _secured;
@@ -53,7 +61,11 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
     /// <remarks>Depends on the current settings, also for a connection that is older than them.</remarks>
     public bool LacksCertificate =>
         parts.Tls.Current is { VerifiesClients: true } current
-        && !(_secured is { HasClientCertificate: true } && _identity is { VerifiesClients: true } known && known.TrustsLike(current));
+        && !(
+            _secured is { HasClientCertificate: true }
+            && _identity is { VerifiesClients: true } known
+            && known.TrustsLike(current)
+        );
 
     /// <summary>The listener stops: answers may be cut short.</summary>
     public CancellationToken Stop => stop;

@@ -64,7 +64,12 @@ internal sealed class HttpListener : IAsyncDisposable
     /// <param name="listen"><c>restapi.listen</c>: host (empty or <c>*</c>: all interfaces) and port.</param>
     /// <exception cref="ConfigurationException">The address cannot be listened on.</exception>
     public static async Task<HttpListener> StartAsync(
-        (string Host, int Port) listen, int backlog, ConnectionParts parts, ILoggerFactory logs, CancellationToken stop)
+        (string Host, int Port) listen,
+        int backlog,
+        ConnectionParts parts,
+        ILoggerFactory logs,
+        CancellationToken stop
+    )
     {
         var listener = new HttpListener(backlog, parts, logs);
         try
@@ -88,7 +93,8 @@ internal sealed class HttpListener : IAsyncDisposable
             await listener.DisposeAsync().ConfigureAwait(false);
             throw new ConfigurationException(
                 $"Couldn't start a service on '{listen.Host}:{listen.Port}', please check your `restapi.listen` configuration"
-                + $" ({e.GetBaseException().Message})");
+                    + $" ({e.GetBaseException().Message})"
+            );
         }
     }
 
@@ -154,10 +160,9 @@ internal sealed class HttpListener : IAsyncDisposable
     {
         public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
 
-        public Task ProcessRequestAsync(IFeatureCollection context) => context.GetRequiredFeature<HttpConnection>().AnswerAsync(context);
+        public Task ProcessRequestAsync(IFeatureCollection context) =>
+            context.GetRequiredFeature<HttpConnection>().AnswerAsync(context);
 
-        public void DisposeContext(IFeatureCollection context, Exception? exception)
-        {
-        }
+        public void DisposeContext(IFeatureCollection context, Exception? exception) { }
     }
 }

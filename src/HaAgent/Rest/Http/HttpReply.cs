@@ -22,9 +22,11 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
     /// <summary>Keeps a browser from guessing another content type.</summary>
     public const string NoSniff = "X-Content-Type-Options: nosniff";
 
-    private static readonly ImmutableDictionary<int, HttpReply> StatusReplies =
-        new[] { 200, 503 }.ToImmutableDictionary(
-            code => code, code => new HttpReply(code, ReplyShape.StatusOnly, "", default));
+    private static readonly ImmutableDictionary<int, HttpReply> StatusReplies = new[]
+    {
+        200,
+        503,
+    }.ToImmutableDictionary(code => code, code => new HttpReply(code, ReplyShape.StatusOnly, "", default));
 
     /// <summary>A header of this answer alone, such as <c>WWW-Authenticate: ...</c>; null for none.</summary>
     public string? Header { get; init; }

@@ -15,7 +15,9 @@ namespace HaAgent.Rest.Http;
 /// <param name="ReadLength">Bytes that it takes the place of.</param>
 internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] Head, int ReadLength)
 {
-    private static readonly SearchValues<byte> OfNames = SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"u8);
+    private static readonly SearchValues<byte> OfNames = SearchValues.Create(
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"u8
+    );
     private static readonly SearchValues<byte> OfAddresses = SearchValues.Create("abcdefABCDEF0123456789:."u8);
 
     /// <param name="bytes">A whole head, and what came after it.</param>
@@ -26,7 +28,12 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
         var line = NextLine(ref rest);
         var (first, last) = (line.IndexOf((byte)' '), line.LastIndexOf((byte)' '));
         var isHttp11 = line.EndsWith(" HTTP/1.1"u8);
-        if (first < 1 || last <= first || !(isHttp11 || line.EndsWith(" HTTP/1.0"u8)) || line.Length > HttpListener.MaxRequestLine)
+        if (
+            first < 1
+            || last <= first
+            || !(isHttp11 || line.EndsWith(" HTTP/1.0"u8))
+            || line.Length > HttpListener.MaxRequestLine
+        )
         {
             return null;
         }
@@ -42,7 +49,12 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
         target = target.Trim((byte)' ');
         return target.IndexOfAnyInRange((byte)0, (byte)' ') >= 0
             ? null
-            : new(RequestTarget.Parse(Encoding.Latin1.GetString(target)), isHttp11, InOrder(method, ref rest), bytes.Length - rest.Length);
+            : new(
+                RequestTarget.Parse(Encoding.Latin1.GetString(target)),
+                isHttp11,
+                InOrder(method, ref rest),
+                bytes.Length - rest.Length
+            );
     }
 
     /// <summary>Reads the head above, and then what follows it on the connection.</summary>
@@ -86,7 +98,10 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
     private static bool IsHost(ReadOnlySpan<byte> host)
     {
         var port = host.LastIndexOf((byte)':');
-        var name = port > 0 && port < host.Length - 1 && !host[(port + 1)..].ContainsAnyExceptInRange((byte)'0', (byte)'9') ? host[..port] : host;
+        var name =
+            port > 0 && port < host.Length - 1 && !host[(port + 1)..].ContainsAnyExceptInRange((byte)'0', (byte)'9')
+                ? host[..port]
+                : host;
         return !name.ContainsAnyExcept(OfNames)
             || (name is [(byte)'[', _, _, _, .., (byte)']'] && !name[1..^1].ContainsAnyExcept(OfAddresses));
     }
@@ -114,7 +129,9 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
         }
 
         public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-            _isHeadLeft ? new(new ReadResult(new(head), isCanceled: false, isCompleted: false)) : rest.ReadAsync(cancellationToken);
+            _isHeadLeft
+                ? new(new ReadResult(new(head), isCanceled: false, isCompleted: false))
+                : rest.ReadAsync(cancellationToken);
 
         public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 

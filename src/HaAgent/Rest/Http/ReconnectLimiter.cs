@@ -37,7 +37,5 @@ internal sealed class ReconnectLimiter
 
     /// <summary>Whether evictions are too frequent, and this address had one in the last second.</summary>
     public bool Refuses(IPAddress address, Instant now) =>
-        _debtPaidAt - now > MaxDebt
-        && _evictedAt.TryGetValue(address, out var evictedAt)
-        && now - evictedAt < Penalty;
+        _debtPaidAt - now > MaxDebt && _evictedAt.TryGetValue(address, out var evictedAt) && now - evictedAt < Penalty;
 }

@@ -35,7 +35,10 @@ internal sealed class ReplyWriter
             ReplyShape.ErrorPage => $"{Origin(reply)}{close}Content-Type: {reply.ContentType}\r\n{length}",
             _ => $"{Origin(reply)}Content-Type: {reply.ContentType}\r\n{_decor.ExtraHeaders}{length}{close}",
         };
-        Encoding.UTF8.GetBytes($"HTTP/1.{(isHttp11 ? '1' : '0')} {reply.Code} {ErrorPages.Reason(reply.Code)}\r\n{headers}\r\n", output);
+        Encoding.UTF8.GetBytes(
+            $"HTTP/1.{(isHttp11 ? '1' : '0')} {reply.Code} {ErrorPages.Reason(reply.Code)}\r\n{headers}\r\n",
+            output
+        );
         output.Write(reply.Body.Span);
     }
 

@@ -20,6 +20,6 @@ internal static class RequestEncoding
 
     private static bool IsUtf8(string? value) => Utf8.IsValid(Encoding.Latin1.GetBytes(value ?? ""));
 
-    private static bool HasValidEscapes(string target) => Enumerable.Range(0, target.Length)
-        .All(index => target[index] != '%' || Uri.IsHexEncoding(target, index));
+    private static bool HasValidEscapes(string target) =>
+        Enumerable.Range(0, target.Length).All(index => target[index] != '%' || Uri.IsHexEncoding(target, index));
 }

@@ -22,7 +22,8 @@ internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLeve
         EventId eventId,
         TState state,
         Exception? exception,
-        Func<TState, Exception?, string> formatter)
+        Func<TState, Exception?, string> formatter
+    )
     {
         var limit = exception is null ? MessagesPerMinute : StackTracesPerMinute;
         if (!IsEnabled(logLevel) || !TryAdmit(eventId.Id, limit, out var suppressed))
@@ -52,8 +53,14 @@ internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLeve
 
             var isAdmitted = window.Logged < limit;
             _windows[eventId] = isAdmitted
-                ? window with { Logged = window.Logged + 1 }
-                : window with { Suppressed = window.Suppressed + 1 };
+                ? window with
+                {
+                    Logged = window.Logged + 1,
+                }
+                : window with
+                {
+                    Suppressed = window.Suppressed + 1,
+                };
             return isAdmitted;
         }
     }

@@ -11,7 +11,9 @@ internal static class CipherNames
 {
     private static readonly TlsCipherSuite[] Tls13 =
     [
-        TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256, TlsCipherSuite.TLS_AES_128_GCM_SHA256,
+        TlsCipherSuite.TLS_AES_256_GCM_SHA384,
+        TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256,
+        TlsCipherSuite.TLS_AES_128_GCM_SHA256,
     ];
 
     private static readonly Dictionary<string, TlsCipherSuite> Known = new(StringComparer.Ordinal)

@@ -6,41 +6,52 @@ namespace HaAgent.Rest.Tls;
 /// <summary>An encrypted connection to another member, which tells a fault of TLS (<see cref="TlsFault"/>) from a member that is gone.</summary>
 internal sealed class MemberStream : SslStream
 {
-    private const string Remedy = "Put the CA that signs this member's restapi.certfile into ctl.cacert, renew that "
+    private const string Remedy =
+        "Put the CA that signs this member's restapi.certfile into ctl.cacert, renew that "
         + "certificate, or find out which other server answers at its address";
 
     private bool _hasAnswered;
 
     private MemberStream(Stream plain)
-        : base(plain, leaveInnerStreamOpen: false)
-    {
-    }
+        : base(plain, leaveInnerStreamOpen: false) { }
 
     /// <param name="shared">Which certificates are accepted, and which one is shown.</param>
     /// <exception cref="TlsFault">The other side answers, but no encrypted connection is possible.</exception>
     /// <exception cref="IOException">It went away or was never there: another program may accept connections at its address.</exception>
     public static async Task<MemberStream> OpenAsync(
-        Stream plain, string host, SslClientAuthenticationOptions shared, CancellationToken stop)
+        Stream plain,
+        string host,
+        SslClientAuthenticationOptions shared,
+        CancellationToken stop
+    )
     {
         string? verdict = null;
         var stream = new MemberStream(plain);
         try
         {
-            await stream.AuthenticateAsClientAsync(
-                new()
-                {
-                    TargetHost = host,
-                    ClientCertificateContext = shared.ClientCertificateContext,
-                    CertificateChainPolicy = shared.CertificateChainPolicy,
-                    RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
+            await stream
+                .AuthenticateAsClientAsync(
+                    new()
                     {
-                        var accepted = shared.RemoteCertificateValidationCallback?.Invoke(sender, certificate, chain, errors)
-                            ?? errors == SslPolicyErrors.None;
-                        verdict = accepted ? null : $"{TlsFault.Of(certificate, chain)}. {Remedy}";
-                        return accepted;
+                        TargetHost = host,
+                        ClientCertificateContext = shared.ClientCertificateContext,
+                        CertificateChainPolicy = shared.CertificateChainPolicy,
+                        RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
+                        {
+                            var accepted = shared.RemoteCertificateValidationCallback?.Invoke(
+                                sender,
+                                certificate,
+                                chain,
+                                errors
+                            )
+                                ?? errors == SslPolicyErrors.None;
+                            verdict = accepted ? null : $"{TlsFault.Of(certificate, chain)}. {Remedy}";
+                            return accepted;
+                        },
                     },
-                },
-                stop).ConfigureAwait(false);
+                    stop
+                )
+                .ConfigureAwait(false);
             return stream;
         }
         catch (AuthenticationException e)
@@ -79,7 +90,10 @@ internal sealed class MemberStream : SslStream
     }
 
     /// <remarks>The end may have come before the request has left.</remarks>
-    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    public override async ValueTask WriteAsync(
+        ReadOnlyMemory<byte> buffer,
+        CancellationToken cancellationToken = default
+    )
     {
         try
         {
@@ -91,6 +105,9 @@ internal sealed class MemberStream : SslStream
         }
     }
 
-    private static TlsFault Unanswered(IOException e) => new(
-        $"it answers nothing after the handshake ({e.InnerException?.Message ?? e.Message}); it may want another certificate than ctl.certfile", e);
+    private static TlsFault Unanswered(IOException e) =>
+        new(
+            $"it answers nothing after the handshake ({e.InnerException?.Message ?? e.Message}); it may want another certificate than ctl.certfile",
+            e
+        );
 }

@@ -30,7 +30,10 @@ internal sealed class TlsConnection : IAsyncDisposable
     /// <exception cref="IOException">The client went away.</exception>
     /// <exception cref="OperationCanceledException">It took too long, or the connection was aborted.</exception>
     public static async Task<TlsConnection> OpenAsync(
-        Stream transport, SslServerAuthenticationOptions options, CancellationToken timeout)
+        Stream transport,
+        SslServerAuthenticationOptions options,
+        CancellationToken timeout
+    )
     {
         var stream = new ClientStream(transport);
         try

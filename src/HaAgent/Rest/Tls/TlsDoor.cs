@@ -34,8 +34,11 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
         {
             if (fresh.NotAfter <= now && _current is { } old && old.NotAfter > now)
             {
-                throw new ConfigurationException("restapi.certfile", settings!.CertificateFile,
-                    $"this certificate expired on {fresh.NotAfter:yyyy-MM-dd}. Put a valid one there and reload.");
+                throw new ConfigurationException(
+                    "restapi.certfile",
+                    settings!.CertificateFile,
+                    $"this certificate expired on {fresh.NotAfter:yyyy-MM-dd}. Put a valid one there and reload."
+                );
             }
 
             TlsLog.CertificateTaken(logger, fresh.Serial, fresh.NotAfter);
@@ -56,7 +59,11 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
     /// <summary>The handshake.</summary>
     /// <returns>Null: the client went away, or did not get in; it has been told by the protocol.</returns>
     public async ValueTask<TlsConnection?> OpenAsync(
-        TlsIdentity identity, Stream transport, IPAddress? client, CancellationToken timeout)
+        TlsIdentity identity,
+        Stream transport,
+        IPAddress? client,
+        CancellationToken timeout
+    )
     {
         try
         {
@@ -83,8 +90,10 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
     {
         var now = Instant.Now(clock);
         var quietUntil = Volatile.Read(ref untilWhenQuiet);
-        if (now.Ticks >= quietUntil
-            && Interlocked.CompareExchange(ref untilWhenQuiet, (now + BetweenWarnings).Ticks, quietUntil) == quietUntil)
+        if (
+            now.Ticks >= quietUntil
+            && Interlocked.CompareExchange(ref untilWhenQuiet, (now + BetweenWarnings).Ticks, quietUntil) == quietUntil
+        )
         {
             TlsLog.ClientRefused(logger, client, detail);
         }
@@ -94,28 +103,47 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
 /// <summary>What is logged about TLS of the REST API.</summary>
 internal static partial class TlsLog
 {
-    [LoggerMessage(EventId = 5200, Level = LogLevel.Information,
-        Message = "The REST API speaks TLS with the certificate of serial number {Serial}, valid until {NotAfter:u}")]
+    [LoggerMessage(
+        EventId = 5200,
+        Level = LogLevel.Information,
+        Message = "The REST API speaks TLS with the certificate of serial number {Serial}, valid until {NotAfter:u}"
+    )]
     public static partial void CertificateTaken(ILogger logger, string serial, DateTimeOffset notAfter);
 
-    [LoggerMessage(EventId = 5201, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 5201,
+        Level = LogLevel.Error,
         Message = "The REST API keeps the TLS settings and certificate it had, and where these settings were changed, its password and allowlist "
-            + "too: {Problem}")]
+            + "too: {Problem}"
+    )]
     public static partial void Kept(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 5202, Level = LogLevel.Error,
-        Message = "restapi.certfile = '{File}': this certificate expired on {NotAfter:u}; clients that verify it do not connect")]
+    [LoggerMessage(
+        EventId = 5202,
+        Level = LogLevel.Error,
+        Message = "restapi.certfile = '{File}': this certificate expired on {NotAfter:u}; clients that verify it do not connect"
+    )]
     public static partial void CertificateExpired(ILogger logger, string file, DateTimeOffset notAfter);
 
-    [LoggerMessage(EventId = 5203, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 5203,
+        Level = LogLevel.Warning,
         Message = "restapi.ciphers = '{Ciphers}': only names of single ciphers are understood, such as ECDHE-RSA-AES256-GCM-SHA384; "
-            + "the platform's own choice is used")]
+            + "the platform's own choice is used"
+    )]
     public static partial void CiphersNotUnderstood(ILogger logger, string ciphers);
 
-    [LoggerMessage(EventId = 5204, Level = LogLevel.Warning,
-        Message = "No TLS connection with {Client}: {Detail} (said once a minute at most)")]
+    [LoggerMessage(
+        EventId = 5204,
+        Level = LogLevel.Warning,
+        Message = "No TLS connection with {Client}: {Detail} (said once a minute at most)"
+    )]
     public static partial void ClientRefused(ILogger logger, IPAddress? client, string detail);
 
-    [LoggerMessage(EventId = 5205, Level = LogLevel.Debug, Message = "{Client} went away during the TLS handshake: {Detail}")]
+    [LoggerMessage(
+        EventId = 5205,
+        Level = LogLevel.Debug,
+        Message = "{Client} went away during the TLS handshake: {Detail}"
+    )]
     public static partial void ClientLeft(ILogger logger, IPAddress? client, string detail);
 }

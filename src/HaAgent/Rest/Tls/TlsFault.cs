@@ -24,7 +24,10 @@ internal sealed class TlsFault(string message, Exception inner) : IOException(me
             return "no certificate was shown";
         }
 
-        var faults = (chain?.ChainStatus ?? []).Select(status => status.StatusInformation.Trim()).Where(text => text.Length > 0).Distinct();
+        var faults = (chain?.ChainStatus ?? [])
+            .Select(status => status.StatusInformation.Trim())
+            .Where(text => text.Length > 0)
+            .Distinct();
         return $"the certificate of serial number {certificate.GetSerialNumberString()} is not accepted: {string.Join("; ", faults)}";
     }
 }

@@ -23,7 +23,11 @@ internal sealed class TlsIdentity
         Ciphers = settings.Ciphers is null ? null : CipherNames.Policy(settings.Ciphers);
         Handshake = new()
         {
-            ServerCertificateContext = SslStreamCertificateContext.Create(own.Certificate, own.Intermediates, offline: true),
+            ServerCertificateContext = SslStreamCertificateContext.Create(
+                own.Certificate,
+                own.Intermediates,
+                offline: true
+            ),
             CipherSuitesPolicy = Ciphers,
         };
         if (VerifiesClients)
@@ -45,7 +49,8 @@ internal sealed class TlsIdentity
     public CipherSuitesPolicy? Ciphers { get; }
 
     /// <summary>Nothing differs, neither in the settings nor in the files.</summary>
-    public bool IsSameAs(TlsIdentity other) => _settings == other._settings && _files == other._files && TrustsLike(other);
+    public bool IsSameAs(TlsIdentity other) =>
+        _settings == other._settings && _files == other._files && TrustsLike(other);
 
     /// <summary>A client's certificate that one accepted, the other would accept.</summary>
     public bool TrustsLike(TlsIdentity other) => _authorities == other._authorities;
@@ -61,7 +66,11 @@ internal sealed class TlsIdentity
     /// Only the configured CAs are trusted, never the system's. Otherwise everybody with a certificate from a public CA would be accepted.
     /// Nothing is downloaded to check a certificate, because a client's certificate must not make this host call the addresses in it.
     /// </remarks>
-    private static void AskForCertificate(SslServerAuthenticationOptions handshake, X509Certificate2Collection authorities, bool isRequired)
+    private static void AskForCertificate(
+        SslServerAuthenticationOptions handshake,
+        X509Certificate2Collection authorities,
+        bool isRequired
+    )
     {
         var trust = new X509ChainPolicy
         {
@@ -76,7 +85,9 @@ internal sealed class TlsIdentity
         handshake.CertificateChainPolicy = trust;
         handshake.RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
         {
-            var accepted = certificate is null ? !isRequired : (errors & SslPolicyErrors.RemoteCertificateChainErrors) == 0;
+            var accepted = certificate is null
+                ? !isRequired
+                : (errors & SslPolicyErrors.RemoteCertificateChainErrors) == 0;
             if (!accepted && connection is ClientStream client)
             {
                 client.Refusal = TlsFault.Of(certificate, chain);

@@ -35,7 +35,8 @@ internal sealed class DecisionsDocument(RuleSource source, IEnumerable<Example> 
         [typeof(Decision.AskPeers)] = "Asks other members where they are",
         [typeof(Decision.AskConsent)] = "Asks every member whether this primary may go on without the store",
         [typeof(Decision.Fence)] = "Fences: ends writing here, whatever it costs",
-        [typeof(Decision.BeginScheduledSwitchover)] = "Takes the time out of the request in the store, so that it begins",
+        [typeof(Decision.BeginScheduledSwitchover)] =
+            "Takes the time out of the request in the store, so that it begins",
         [typeof(Decision.NameCandidate)] = "Writes a candidate into the switchover request",
         [typeof(Decision.EndSchedule)] = "Begins the scheduled restart, or forgets it",
         [typeof(JobSpec.StopForRestart)] = "Stops PostgreSQL in order to start it again",
@@ -77,7 +78,11 @@ internal sealed class DecisionsDocument(RuleSource source, IEnumerable<Example> 
         {
             text.AppendLine($"## {table.Name}").AppendLine();
             var files = table.Rules.Select(rule => source.Rules[rule.Id].Path).Distinct();
-            Line(text, $"{source.Summary(TypeOf(table))} Read {table.ReadWhen}. Source: {string.Join(", ", files.Select(Link))}.").AppendLine();
+            Line(
+                    text,
+                    $"{source.Summary(TypeOf(table))} Read {table.ReadWhen}. Source: {string.Join(", ", files.Select(Link))}."
+                )
+                .AppendLine();
             foreach (var rule in table.Rules)
             {
                 Write(text, table, rule);
@@ -110,7 +115,8 @@ internal sealed class DecisionsDocument(RuleSource source, IEnumerable<Example> 
 
     private static string Link(string path) => $"[{Path.GetFileName(path)}](../src/HaAgent.Core/{path})";
 
-    private static bool IsFirst(RuleTable table, Rule rule) => Decider.Tables.First(other => other.Rules.Contains(rule)) == table;
+    private static bool IsFirst(RuleTable table, Rule rule) =>
+        Decider.Tables.First(other => other.Rules.Contains(rule)) == table;
 
     /// <summary>One paragraph or one item of a list, in lines that can be read in a terminal.</summary>
     private static StringBuilder Line(StringBuilder text, string line)

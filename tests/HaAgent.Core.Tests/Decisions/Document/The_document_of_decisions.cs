@@ -22,7 +22,10 @@ public class The_document_of_decisions
             File.WriteAllText(file, rendered);
         }
 
-        Assert.True(File.Exists(file) && File.ReadAllText(file) == rendered, "docs/decisions.md is not current: ./build.sh decisions");
+        Assert.True(
+            File.Exists(file) && File.ReadAllText(file) == rendered,
+            "docs/decisions.md is not current: ./build.sh decisions"
+        );
     }
 
     private static RuleSource Source() => new(Path.Combine(Repository, "src/HaAgent.Core"));
@@ -32,7 +35,8 @@ public class The_document_of_decisions
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "HaAgent.sln")))
         {
-            folder = Path.GetDirectoryName(folder) ?? throw new InvalidOperationException("The tests run outside of the repository.");
+            folder = Path.GetDirectoryName(folder)
+                ?? throw new InvalidOperationException("The tests run outside of the repository.");
         }
 
         return folder;

@@ -10,7 +10,8 @@ internal sealed record Example(ReasonId Reason, Type Does, string Situation, Nod
     public string Rule => Winners.Of(View);
 
     /// <typeparam name="T">A <see cref="Decision"/>, or the kind of job that is started.</typeparam>
-    public static Example Of<T>(ReasonId reason, string situation, Given given) => new(reason, typeof(T), situation, given);
+    public static Example Of<T>(ReasonId reason, string situation, Given given) =>
+        new(reason, typeof(T), situation, given);
 
     public override string ToString() => $"{Reason}: {Situation}";
 }

@@ -9,49 +9,92 @@ public class CommandSettingsFuzzTests
     private const string Secret = "hunter2";
 
     private static readonly Gen<string> CommandParameter = Gen.OneOf(
-        "archive_command", "ARCHIVE_Command", "restore_command", "recovery_end_command", "ssl_passphrase_command");
+        "archive_command",
+        "ARCHIVE_Command",
+        "restore_command",
+        "recovery_end_command",
+        "ssl_passphrase_command"
+    );
 
     private static readonly Gen<string> ParameterSection = Gen.OneOf(
-        "parameters", "parameters_primary", "parameters_replica", "recovery_conf");
+        "parameters",
+        "parameters_primary",
+        "parameters_replica",
+        "recovery_conf"
+    );
 
     private static readonly Gen<string> CommandPath = Gen.OneOf(
         Gen.Select(ParameterSection, CommandParameter, (section, name) => $"postgresql/{section}/{name}"),
         Gen.OneOf(
-            "postgresql/callbacks/on_start", "postgresql/pre_promote", "postgresql/before_stop",
-            "postgresql/restore/command", "postgresql/restore/option", "standby_cluster/restore_command",
-            "standby_cluster/archive_cleanup_command"));
+            "postgresql/callbacks/on_start",
+            "postgresql/pre_promote",
+            "postgresql/before_stop",
+            "postgresql/restore/command",
+            "postgresql/restore/option",
+            "standby_cluster/restore_command",
+            "standby_cluster/archive_cleanup_command"
+        )
+    );
 
     private static readonly Gen<string> Command = Gen.Select(
         Gen.OneOf("run ", "KEY=", "/bin/run -p", "cp %p /wal/%f && run --token ", "run 'a ; ", "run https://u:"),
         Gen.String[Gen.Char["a'\" \n\0;|%/@=\ud800"], 0, 6],
-        (start, end) => start + Secret + end);
+        (start, end) => start + Secret + end
+    );
 
     private static readonly Gen<string> OtherPath = Gen.OneOf(
-        "ttl", "", "postgresql", "postgresql/parameters", "postgresql/callbacks", "postgresql/parameters/work_mem",
-        "postgresql/parameters/a.b", "postgresql/create_replica_methods", "postgresql/pg_hba", "standby_cluster",
-        "standby_cluster/host", "slots", "slots/s", "slots/s/plugin", "postgresql/parameters/a\nb");
+        "ttl",
+        "",
+        "postgresql",
+        "postgresql/parameters",
+        "postgresql/callbacks",
+        "postgresql/parameters/work_mem",
+        "postgresql/parameters/a.b",
+        "postgresql/create_replica_methods",
+        "postgresql/pg_hba",
+        "standby_cluster",
+        "standby_cluster/host",
+        "slots",
+        "slots/s",
+        "slots/s/plugin",
+        "postgresql/parameters/a\nb"
+    );
 
     private static readonly Gen<string> OtherValue = Gen.OneOf(
-        "null", "true", "30", "1e999", "\"\"", "\"restore\"", "\"<masked>\"", "[]", "{}", "[[null,{\"a\":[1]}]]",
-        "[\"a password=1\",\"a password=2\"]", "{\"password\":7}");
+        "null",
+        "true",
+        "30",
+        "1e999",
+        "\"\"",
+        "\"restore\"",
+        "\"<masked>\"",
+        "[]",
+        "{}",
+        "[[null,{\"a\":[1]}]]",
+        "[\"a password=1\",\"a password=2\"]",
+        "{\"password\":7}"
+    );
 
     private static readonly Gen<JsonObject> Document = Gen.Select(
-        Gen.Select(OtherPath, OtherValue).Array[0, 4], Gen.Select(CommandPath, Command).Array[1, 3], Build);
+        Gen.Select(OtherPath, OtherValue).Array[0, 4],
+        Gen.Select(CommandPath, Command).Array[1, 3],
+        Build
+    );
 
     [Fact]
     public void NoCommandIsAppliedOrShown_AndARoundTripChangesNothing() => Fuzz.Check(Document, document =>
-    {
-        var filtered = CommandSettings.Without(document, CommandSettings.In(document));
-        Assert.DoesNotContain(Secret, JsonText.Compact(filtered), StringComparison.Ordinal);
-        Assert.Equal(StandbyCluster.In(document) is null, StandbyCluster.In(filtered) is null);
-        Assert.NotEmpty(CommandSettings.Changed(filtered, document));
+        {
+            var filtered = CommandSettings.Without(document, CommandSettings.In(document));
+            Assert.DoesNotContain(Secret, JsonText.Compact(filtered), StringComparison.Ordinal);
+            Assert.Equal(StandbyCluster.In(document) is null, StandbyCluster.In(filtered) is null);
+            Assert.NotEmpty(CommandSettings.Changed(filtered, document));
 
-        var shown = SecretMask.Apply(document);
-        Assert.DoesNotContain(Secret, JsonText.Compact(shown), StringComparison.Ordinal);
-        Assert.Null(SecretMask.Restore(shown, document));
-        Assert.Equal(JsonText.Compact(document), JsonText.Compact(shown));
-        Assert.Empty(CommandSettings.Changed(document, shown));
-    });
+            var shown = SecretMask.Apply(document);
+            Assert.DoesNotContain(Secret, JsonText.Compact(shown), StringComparison.Ordinal);
+            Assert.Null(SecretMask.Restore(shown, document));
+            Assert.Equal(JsonText.Compact(document), JsonText.Compact(shown));
+            Assert.Empty(CommandSettings.Changed(document, shown));
+        });
 
     private static JsonObject Build((string Path, string Json)[] others, (string Path, string Text)[] commands)
     {

@@ -142,12 +142,16 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsUser
         return _reloaded.Task.WaitAsync(TimeSpan.FromSeconds(60), Stop);
     }
 
-    private void Write(string more, string restapi) => File.WriteAllText(_folder.File("haagent.yml"), $$"""
-        name: a
-        scope: demo
-        etcd3: {host: '127.0.0.1:1'}
-        restapi: {listen: '127.0.0.1:8008', {{restapi}}}
-        postgresql: {listen: '127.0.0.1:5432', data_dir: '{{_folder.Path}}'}
-        {{more}}
-        """);
+    private void Write(string more, string restapi) =>
+        File.WriteAllText(
+            _folder.File("haagent.yml"),
+            $$"""
+            name: a
+            scope: demo
+            etcd3: {host: '127.0.0.1:1'}
+            restapi: {listen: '127.0.0.1:8008', {{restapi}}}
+            postgresql: {listen: '127.0.0.1:5432', data_dir: '{{_folder.Path}}'}
+            {{more}}
+            """
+        );
 }

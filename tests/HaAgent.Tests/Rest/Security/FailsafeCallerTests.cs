@@ -52,7 +52,13 @@ public class FailsafeCallerTests
     {
         var status = Replica(leaderHost: SecuredApi.ExternalAddress().ToString());
         await using var api = await StartAsync(
-            "allowlist_include_members: true", status with { Cluster = null, LastCluster = status.Cluster });
+            "allowlist_include_members: true",
+            status with
+            {
+                Cluster = null,
+                LastCluster = status.Cluster,
+            }
+        );
         api.Store.IsSilent = true;
         Assert.Equal("Accepted", (await AskAsync(api, "n2")).Body);
         Assert.Equal(403, (await AskAsync(api, "stranger")).Code);
@@ -96,19 +102,28 @@ public class FailsafeCallerTests
     }
 
     /// <summary>The leader lock and the member key of n2 have expired. Only the failsafe key names it.</summary>
-    private static NodeStatus Replica(string leaderHost) => Nodes.Replica(RunningApi.Clock)
-        .WithSettings(settings => settings with { Failsafe = true })
-        .WithCluster(cluster => cluster with
-        {
-            Leader = null,
-            Failsafe = ImmutableSortedDictionary<string, string>.Empty.Add("n2", $"http://{leaderHost}:8008/patroni"),
-        });
+    private static NodeStatus Replica(string leaderHost) =>
+        Nodes
+            .Replica(RunningApi.Clock)
+            .WithSettings(settings => settings with { Failsafe = true })
+            .WithCluster(cluster =>
+                cluster with
+                {
+                    Leader = null,
+                    Failsafe = ImmutableSortedDictionary<string, string>.Empty.Add(
+                        "n2",
+                        $"http://{leaderHost}:8008/patroni"
+                    ),
+                }
+            );
 
-    private static Task<RawAnswer> AskAsync(RunningApi api, string name, string headers = "") => api.SendBodyAsync(
-        "POST",
-        "/failsafe",
-        $$"""{"name":"{{name}}","conn_url":"postgres://{{api.Source}}/d","api_url":"http://{{api.Source}}/patroni"}""",
-        headers);
+    private static Task<RawAnswer> AskAsync(RunningApi api, string name, string headers = "") =>
+        api.SendBodyAsync(
+            "POST",
+            "/failsafe",
+            $$"""{"name":"{{name}}","conn_url":"postgres://{{api.Source}}/d","api_url":"http://{{api.Source}}/patroni"}""",
+            headers
+        );
 
     private async Task<RunningApi> StartAsync(string restapi, NodeStatus status)
     {

@@ -88,13 +88,16 @@ public class MaskingTests
             {"pending_restart_reason":{"primary_conninfo":{"old_value":"password=hunter2","new_value":""},
              "max_connections":{"old_value":"100","new_value":"200"}}}
             """;
-        var status = Nodes.Primary(RunningApi.Clock)
+        var status = Nodes
+            .Primary(RunningApi.Clock)
             .WithCluster(cluster => cluster with { Members = [new Member { Name = Nodes.Other, Raw = Raw }] });
-        await using var api = await SecuredApi.StartAsync(status: status with
-        {
-            PendingRestart = [new("app.token", Secret, Secret), new("max_connections", "100", "200")],
-            Trouble = "the restore failed: cannot open https://user:hunter2@example.org/",
-        });
+        await using var api = await SecuredApi.StartAsync(
+            status: status with
+            {
+                PendingRestart = [new("app.token", Secret, Secret), new("max_connections", "100", "200")],
+                Trouble = "the restore failed: cannot open https://user:hunter2@example.org/",
+            }
+        );
         foreach (var target in (string[])["/primary", "/cluster"])
         {
             var body = (await api.AskAsync("GET", target)).Body;
