@@ -1,3 +1,4 @@
+using HaAgent.Architecture.Tests.Sources;
 using HaAgent.Build;
 using HaAgent.Build.Mutation;
 

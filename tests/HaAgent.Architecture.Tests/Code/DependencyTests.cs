@@ -2,12 +2,13 @@ using System.Reflection;
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Xml.Linq;
+using HaAgent.Architecture.Tests.Sources;
 
-namespace HaAgent.Architecture.Tests;
+namespace HaAgent.Architecture.Tests.Code;
 
-public class Dependencies
+public class DependencyTests
 {
-    /// <summary>What each project may know of the others. A project that is not here has not been thought about.</summary>
+    /// <summary>The projects that each project in <c>src</c> references.</summary>
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
         ["HaAgent.Core"] = [],
@@ -21,11 +22,10 @@ public class Dependencies
     };
 
     [Fact]
-    public void Every_project_has_its_place() =>
-        Assert.Equal(Allowed.Keys.Order(StringComparer.Ordinal), Repository.Projects);
+    public void EveryProjectIsListed() => Assert.Equal(Allowed.Keys.Order(StringComparer.Ordinal), Repository.Projects);
 
     [Fact]
-    public void Point_inwards() => Assert.All(Allowed, entry =>
+    public void ProjectsReferenceOnlyTheListedProjects() => Assert.All(Allowed, entry =>
         {
             var actual = Repository
                 .References(entry.Key, "ProjectReference")
@@ -34,12 +34,12 @@ public class Dependencies
         });
 
     [Fact]
-    public void Of_the_core_are_the_base_library_and_the_abstractions_of_logging_and_nothing_else()
+    public void CoreUsesOnlyTheBaseLibraryAndLoggingAbstractions()
     {
         var packages = Repository
             .Project("HaAgent.Core")
             .Descendants("PackageReference")
-            .Where(p => (string?)p.Attribute("PrivateAssets") != "all") // analyzers leave no trace in the program
+            .Where(p => (string?)p.Attribute("PrivateAssets") != "all") // Analyzers are not run-time dependencies.
             .Select(p => (string)p.Attribute("Include")!);
         Assert.Equal(["Microsoft.Extensions.Logging.Abstractions"], packages);
 
@@ -54,12 +54,12 @@ public class Dependencies
     [InlineData("HaAgent.Postgres", "Google.Protobuf")]
     [InlineData("HaAgent.Postgres", "HaAgent.Dcs")]
     [InlineData("HaAgent.Configuration", "Npgsql")]
-    public void Of_a_shell_never_reach_into_another_shell_s_world(string project, string stranger) =>
-        Assert.DoesNotContain(stranger, AssemblyReferences(Assembly.Load(project).Location));
+    public void AdaptersDoNotReferenceEachOther(string project, string forbidden) =>
+        Assert.DoesNotContain(forbidden, AssemblyReferences(Assembly.Load(project).Location));
 
-    /// <summary>What renews a lease, promotes or starts a server decides itself what may be done twice, and until when.</summary>
+    /// <summary>A generic retry could repeat a lease renewal or a promotion after its deadline.</summary>
     [Fact]
-    public void On_a_library_that_tries_things_again_exist_only_in_the_tool_of_operators() =>
+    public void OnlyTheCliUsesPolly() =>
         Assert.Equal(
             ["HaAgent.Ctl"],
             Allowed.Keys.Where(project =>
@@ -70,7 +70,7 @@ public class Dependencies
         );
 
     [Fact]
-    public void On_packages_have_one_exact_version_each_and_a_line_that_says_why()
+    public void PackagesHaveAnExactVersionAndAreDocumented()
     {
         var record = File.ReadAllText(Path.Combine(Repository.Root, "docs/adr/0006-packages.md"));
         var versions = XDocument
@@ -85,9 +85,9 @@ public class Dependencies
         });
     }
 
-    /// <summary>dotnet-etcd's client repeats calls by itself, a transaction too. Its messages and generated clients are in other namespaces.</summary>
+    /// <summary>The client of dotnet-etcd retries transactions, so only its generated types may be used.</summary>
     [Fact]
-    public void On_the_package_for_etcd_are_on_its_messages_and_never_on_a_client_that_calls_twice()
+    public void DcsDoesNotUseTheRetryingEtcdClient()
     {
         using var program = new PEReader(File.OpenRead(Assembly.Load("HaAgent.Dcs").Location));
         var metadata = program.GetMetadataReader();

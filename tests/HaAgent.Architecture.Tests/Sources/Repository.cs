@@ -1,8 +1,8 @@
 using System.Xml.Linq;
 
-namespace HaAgent.Architecture.Tests;
+namespace HaAgent.Architecture.Tests.Sources;
 
-/// <summary>The repository as files.</summary>
+/// <summary>Finds the files of the repository that contains the running tests.</summary>
 internal static class Repository
 {
     public static string Root { get; } = FindRoot();
@@ -21,8 +21,8 @@ internal static class Repository
     public static IReadOnlyList<string> References(string project, string kind) =>
         [.. Project(project).Descendants(kind).Select(e => (string)e.Attribute("Include")!)];
 
-    /// <summary>Hand-written C# files below a folder.</summary>
-    public static IEnumerable<string> Sources(string folder) => Files(folder, "*.cs");
+    /// <summary>All Markdown files in the root and in <c>docs</c>, as absolute paths.</summary>
+    public static IEnumerable<string> Documents => Files("docs", "*.md").Concat(Directory.EnumerateFiles(Root, "*.md"));
 
     public static IEnumerable<string> Files(string folder, string pattern) =>
         Directory

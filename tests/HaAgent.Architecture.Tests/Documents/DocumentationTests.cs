@@ -1,0 +1,119 @@
+using System.Text.RegularExpressions;
+using HaAgent.Architecture.Tests.Sources;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace HaAgent.Architecture.Tests.Documents;
+
+public partial class DocumentationTests
+{
+    private static readonly string[] AdrSections = ["Status", "Context", "Decision", "Consequences"];
+
+    [Fact]
+    public void LinksLeadToExistingFilesAndHeadings()
+    {
+        var broken =
+            from document in Repository.Documents
+            from link in Link().Matches(File.ReadAllText(document))
+            let target = link.Groups["target"].Value
+            where !target.Contains("://", StringComparison.Ordinal) && !Exists(target, relativeTo: document)
+            select $"{Repository.Relative(document)}: {target}";
+
+        Findings.AssertNone(broken, "These links are broken.");
+    }
+
+    [Fact]
+    public void SourcesCiteOnlyExistingPages()
+    {
+        var solution = Path.Join(Repository.Root, "HaAgent.sln");
+        var broken =
+            from file in SourceFile.All
+            from citation in CitedPage().Matches(file.Text)
+            where !Exists(citation.Value, relativeTo: solution)
+            select $"{file.Path}: {citation.Value}";
+
+        Findings.AssertNone(broken, "Cite an existing page by its path from the root of the repository.");
+    }
+
+    [Fact]
+    public void CitedRuleIdsExist()
+    {
+        var known = RuleId().Matches(ReadPage("decisions.md")).Select(id => id.Value).ToHashSet();
+        var unknown =
+            from document in Repository.Documents
+            from id in RuleId().Matches(File.ReadAllText(document))
+            where !known.Contains(id.Value)
+            select $"{Repository.Relative(document)}: {id.Value}";
+
+        Findings.AssertNone(unknown, "docs/decisions.md has no rules with these ids.");
+    }
+
+    [Fact]
+    public void AdrsHaveTheStandardSections()
+    {
+        foreach (var file in Repository.Files("docs/adr", "*.md"))
+        {
+            var text = File.ReadAllText(file);
+            Assert.Matches(@"^\d{4}-[a-z0-9-]+\.md$", Path.GetFileName(file));
+            Assert.All(AdrSections, section => Assert.Matches($@"(?m)^(## {section}\b|{section}: )", text));
+        }
+    }
+
+    [Fact]
+    public void EachInvariantNamesExistingTests()
+    {
+        var text = ReadPage("invariants.md");
+        var invariants = InvariantRow().Matches(text).Select(row => row.Groups["id"].Value).Distinct();
+        var testTable = text[text.IndexOf("| id | tests |", StringComparison.OrdinalIgnoreCase)..];
+        var testsById = InvariantRow()
+            .Matches(testTable)
+            .ToDictionary(row => row.Groups["id"].Value, row => TestName().Matches(row.Value));
+        var methods = SourceFile.All.SelectMany(QualifiedMethodNames).ToHashSet();
+
+        Assert.Equal(invariants, testsById.Keys);
+        Assert.All(testsById.Values, Assert.NotEmpty);
+        var cited = testsById.Values.SelectMany(tests => tests).Select(test => test.Groups["name"].Value);
+        Findings.AssertNone(cited.Except(methods), "docs/invariants.md names tests that do not exist.");
+    }
+
+    private static string ReadPage(string name) => File.ReadAllText(Path.Join(Repository.Root, "docs", name));
+
+    private static IEnumerable<string> QualifiedMethodNames(SourceFile file) =>
+        from type in file.Find<ClassDeclarationSyntax>()
+        from method in type.Members.OfType<MethodDeclarationSyntax>()
+        select $"{type.Identifier}.{method.Identifier}";
+
+    private static bool Exists(string target, string relativeTo)
+    {
+        var parts = target.Split('#');
+        var path = parts[0] == "" ? relativeTo : Path.Join(Path.GetDirectoryName(relativeTo), parts[0]);
+        return Path.Exists(path) && (parts.Length == 1 || FindAnchors(path).Contains(parts[1]));
+    }
+
+    /// <summary>Returns the anchors that GitHub generates for the headings of a page.</summary>
+    private static IEnumerable<string> FindAnchors(string page) =>
+        Heading()
+            .Matches(File.ReadAllText(page))
+            .Select(heading => Punctuation().Replace(heading.Groups["text"].Value, ""))
+            .Select(text => text.Replace(' ', '-').ToLowerInvariant());
+
+    [GeneratedRegex(@"(?m)^\| (?<id>[SL]\d) \|.*")]
+    private static partial Regex InvariantRow();
+
+    [GeneratedRegex(@"`(?<name>\w+\.\w+)`")]
+    private static partial Regex TestName();
+
+    [GeneratedRegex(@"\]\((?<target>[^)\s]+)\)")]
+    private static partial Regex Link();
+
+    [GeneratedRegex(@"(?<=//.*)(?<![\w/.-])[\w/-]+\.md(#[\w-]+)?")]
+    private static partial Regex CitedPage();
+
+    [GeneratedRegex(@"(?<![\w/-])[A-Z]\d\d\b")]
+    private static partial Regex RuleId();
+
+    [GeneratedRegex(@"(?m)^#+ (?<text>.*)")]
+    private static partial Regex Heading();
+
+    [GeneratedRegex(@"[^\w -]")]
+    private static partial Regex Punctuation();
+}
