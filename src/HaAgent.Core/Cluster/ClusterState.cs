@@ -5,48 +5,53 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>Opaque version of one key, for compare-and-set. Zero: the key was absent.</summary>
+/// <summary>The opaque version of a DCS key, for compare-and-set. Zero means that the key is absent.</summary>
 public readonly record struct DcsVersion(long Value)
 {
     public static readonly DcsVersion Absent;
 }
 
-/// <summary>One consistent picture of everything the store holds for this cluster.</summary>
+/// <summary>A consistent snapshot of all DCS keys of this cluster.</summary>
 public sealed record ClusterState
 {
     public static readonly ClusterState Empty = new();
 
-    /// <summary>Null: no key. Empty: a bootstrap is running. Else, if valid, the system identifier in decimal.</summary>
+    /// <summary>
+    /// The value of <c>/initialize</c>: null if the key is absent, empty during a bootstrap, and otherwise the system
+    /// identifier in decimal. The value is not validated; see <see cref="HasValidInitialize"/>.
+    /// </summary>
     public string? Initialize { get; init; }
 
     /// <summary>The dynamic configuration; null when the key is absent or does not hold a JSON object.</summary>
     public ConfigDocument? Config { get; init; }
 
-    /// <summary>Of the key of the dynamic configuration, whatever it holds.</summary>
+    /// <summary>The version of <c>/config</c>, even if its value is invalid.</summary>
     public DcsVersion ConfigVersion { get; init; }
 
-    /// <summary>Of the key behind <see cref="Initialize"/>.</summary>
+    /// <summary>The version of <c>/initialize</c>.</summary>
     public DcsVersion InitializeVersion { get; init; }
 
-    /// <summary>Null when nobody holds the leader key (absent, or present with an empty name).</summary>
+    /// <summary>The leader key; null if the key is absent or holds an empty name.</summary>
     public LeaderKey? Leader { get; init; }
 
-    /// <summary>All members, by name in ordinal order.</summary>
+    /// <summary>All members, sorted by name in ordinal order.</summary>
     public ImmutableArray<Member> Members { get; init; } = [];
 
     public FailoverRequest Failover { get; init; } = FailoverRequest.None;
 
     public SyncState Sync { get; init; } = SyncState.Off;
 
-    /// <summary>Null when the key is absent; empty for <c>[]</c>.</summary>
+    /// <summary>The timeline history in <c>/history</c>; null if the key is absent.</summary>
     public ImmutableArray<HistoryLine>? History { get; init; }
 
     public ClusterStatus Status { get; init; } = ClusterStatus.Empty;
 
-    /// <summary>Member name to API URL; null when the key is absent or does not hold an object.</summary>
+    /// <summary>
+    /// The API URLs in <c>/failsafe</c>, by member name; null if the key is absent or is not a JSON object.
+    /// </summary>
     public ImmutableSortedDictionary<string, string>? Failsafe { get; init; }
 
-    /// <summary>Of the key behind <see cref="Failsafe"/>, whatever it holds.</summary>
+    /// <summary>The version of <c>/failsafe</c>, even if its value is invalid.</summary>
     public DcsVersion FailsafeVersion { get; init; }
 
     public TimelineNumbers Timelines { get; init; } = TimelineNumbers.None;
@@ -64,8 +69,9 @@ public sealed record ClusterState
     /// </summary>
     public long Epoch { get; init; }
 
-    /// <summary>The highest timeline of which any record knows, including one that is only reserved.</summary>
-    public Timeline HighestTimeline => Timeline.Max(new(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
+    /// <summary>The highest timeline in any record, including a timeline that is only reserved.</summary>
+    public Timeline HighestTimeline =>
+        Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
 
     public NodeName LeaderName => Leader?.Name ?? NodeName.Nobody;
 
@@ -86,35 +92,48 @@ public sealed record ClusterState
         return null;
     }
 
-    /// <summary>The member that holds the lock; a stub with that name when its own key is missing.</summary>
+    /// <summary>
+    /// The member that holds the leader lock, or null. If its member key is missing, only the name is set.
+    /// </summary>
     public Member? LeaderMember => Leader is { } leader ? Find(leader.Name) ?? new Member { Name = leader.Name } : null;
 
-    /// <summary>True for a decimal system identifier: at least ten digits, and at most 64 bits.</summary>
+    /// <summary>Whether <see cref="Initialize"/> holds a system identifier.</summary>
     public bool HasValidInitialize => IsSystemIdentifier(Initialize);
 
-    /// <inheritdoc cref="HasValidInitialize"/>
+    /// <summary>Whether the text is a decimal system identifier: at least ten digits and at most 64 bits.</summary>
     public static bool IsSystemIdentifier(string? text) =>
         text is { Length: >= 10 and <= 20 }
         && text.AsSpan().IndexOfAnyExceptInRange('0', '9') < 0
         && ulong.TryParse(text, CultureInfo.InvariantCulture, out _);
 
-    /// <summary>The timeline that the last leader was on: unknown without <c>/history</c>, 1 for an empty list.</summary>
-    /// <remarks>The history names only the parent. Its successor has the next number, unless that one was taken already.</remarks>
+    /// <summary>
+    /// The timeline of the last leader; unknown without <c>/history</c>, and 1 if the history is empty.
+    /// </summary>
+    /// <remarks>
+    /// A history line names only the parent timeline. The child has the next ID unless that ID was already in use, in
+    /// which case <see cref="Timelines"/> records the actual ID.
+    /// </remarks>
     public Timeline ClusterTimeline =>
         History switch
         {
             null => Timeline.Unknown,
-            { IsEmpty: true } => new(1),
+            { IsEmpty: true } => new Timeline(1),
             { } lines when !lines[^1].ParentTimeline.IsKnown => Timeline.Unknown,
-            { } lines => Timelines.Continues(lines[^1]) ? Timelines.Current : new(lines[^1].ParentTimeline.Value + 1),
+            { } lines when Timelines.Continues(lines[^1]) => Timelines.Current,
+            { } lines => new Timeline(lines[^1].ParentTimeline.Value + 1),
         };
 
-    /// <summary><c>/history</c> has a line on where this timeline ended.</summary>
+    /// <summary>Whether <c>/history</c> records the switch point at which the timeline ended.</summary>
     public bool TellsTheEndOf(Timeline timeline) =>
         History is { } lines && lines.Any(line => line.ParentTimeline == timeline);
 
-    /// <summary>By <c>/history</c> the cluster went on from an earlier point of this timeline: what is there beyond is not the cluster's.</summary>
-    /// <remarks>False where nothing is known of it: positions alone decide then, as with the peers.</remarks>
+    /// <summary>
+    /// Whether <c>/history</c> shows that the position is not part of the cluster's history: it is past the switch
+    /// point of its timeline, or the cluster skipped that timeline.
+    /// </summary>
+    /// <returns>
+    /// False if the history or the position is unknown. Callers then compare LSNs only, as Patroni does.
+    /// </returns>
     public bool WasLeftBy(Timeline timeline, Lsn position) =>
         timeline.IsKnown
         && position.IsKnown
@@ -124,7 +143,10 @@ public sealed record ClusterState
             || WasPassedOver(timeline, lines)
         );
 
-    /// <summary>A number between two of the cluster's timelines: another server used it, and the cluster went on without that server.</summary>
+    /// <summary>
+    /// Whether the timeline ID lies between two of the cluster's timelines. Such an ID was used by a server whose WAL
+    /// the cluster did not adopt.
+    /// </summary>
     private bool WasPassedOver(Timeline timeline, ImmutableArray<HistoryLine> lines) =>
         !lines.IsEmpty
         && timeline > lines[0].ParentTimeline
@@ -132,22 +154,26 @@ public sealed record ClusterState
         && !lines.Any(line => line.ParentTimeline == timeline);
 }
 
-/// <summary>The leader key as last seen.</summary>
-/// <param name="LeaseId">The lease (session) it hangs on; 0 when put without one, as an operator might.</param>
-/// <param name="CreateRevision">Changes only when the key was deleted and created again.</param>
+/// <summary>The leader key in the DCS.</summary>
+/// <param name="LeaseId">
+/// The lease that the key is attached to; 0 if it has none, for example if written by hand.
+/// </param>
+/// <param name="CreateRevision">
+/// The revision that created the key. It changes only if the key is deleted and created again.
+/// </param>
 public sealed record LeaderKey(NodeName Name, DcsVersion Version, long LeaseId, long CreateRevision);
 
 /// <summary>The dynamic configuration exactly as stored.</summary>
 public sealed record ConfigDocument(string Json, DcsVersion Version)
 {
-    /// <summary>An object without a setting: the store lost what it held.</summary>
+    /// <summary>Whether the document is an empty JSON object.</summary>
     public bool IsEmpty => Json.All(c => c is '{' or '}' || char.IsWhiteSpace(c));
 
     /// <summary>
-    /// It is empty, and something else is known: the store lost what it held. Only a pause may go like that, for it is ended by taking the
-    /// setting out.
+    /// Whether the document is empty although settings were in effect, which means that the DCS has lost them. The
+    /// <c>pause</c> setting does not count, because resuming a cluster removes it.
     /// </summary>
-    /// <param name="known">The settings in force.</param>
+    /// <param name="known">The settings in effect.</param>
     public bool Loses(HaSettings known)
     {
         ArgumentNullException.ThrowIfNull(known);
@@ -155,7 +181,10 @@ public sealed record ConfigDocument(string Json, DcsVersion Version)
     }
 }
 
-/// <summary>A switchover (a leader is named) or a failover (only a candidate is).</summary>
+/// <summary>
+/// The <c>/failover</c> key: a request for a switchover (if it names a leader) or for a manual failover (if it names
+/// only a candidate).
+/// </summary>
 public sealed record FailoverRequest(
     NodeName Leader,
     NodeName Candidate,
@@ -174,27 +203,31 @@ public sealed record FailoverRequest(
     public bool IsSwitchover => !Leader.IsNobody;
     public bool IsScheduled => ScheduledAt is not null;
 
-    /// <summary>As logs and tools call it.</summary>
+    /// <summary>The name of the operation in logs and tools.</summary>
     public string Action => IsSwitchover ? "switchover" : "manual failover";
 }
 
-/// <summary>The <c>/sync</c> key. Off: absent, or without a leader.</summary>
+/// <summary>
+/// The <c>/sync</c> key, which lists the synchronous standbys. It is inactive if it is absent or names no leader.
+/// </summary>
 public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<string> Voters, DcsVersion Version)
 {
     public static readonly SyncState Off = new(NodeName.Nobody, 0, [], DcsVersion.Absent);
 
     public bool IsActive => !Leader.IsNobody;
 
-    /// <summary>Such a record is active and names no member, so no member can win an election.</summary>
+    /// <summary>
+    /// Whether the key is unreadable. It then counts as active and names no member, so no member can win an election.
+    /// </summary>
     public bool IsUnreadable => Leader == NodeName.Unreadable;
 
-    /// <summary>Whether both name the same leader, quorum and standbys, whatever their versions.</summary>
+    /// <summary>Whether both records have the same leader, quorum and standbys. The versions are ignored.</summary>
     public bool HasContentOf(SyncState other) =>
         other is not null && Leader == other.Leader && Quorum == other.Quorum && Voters.SequenceEqual(other.Voters);
 }
 
-/// <summary>One line of <c>/history</c>: where <paramref name="ParentTimeline"/> ended.</summary>
-/// <param name="Timestamp">When, as written by the member that noted it; null in old records.</param>
+/// <summary>One line of <c>/history</c>: the switch point at which <see cref="ParentTimeline"/> ended.</summary>
+/// <param name="Timestamp">The time of the switch, as text written by the new leader; null in old records.</param>
 public sealed record HistoryLine(
     Timeline ParentTimeline,
     Lsn SwitchPoint,
@@ -203,8 +236,8 @@ public sealed record HistoryLine(
     string? NewLeader
 );
 
-/// <summary>The leader's last word on positions.</summary>
-/// <param name="Optime">Last known WAL position of the leader; unknown if never written.</param>
+/// <summary>The <c>/status</c> key, in which the leader publishes its WAL position and its slot positions.</summary>
+/// <param name="Optime">The last published LSN of the leader; unknown if none was published.</param>
 public sealed record ClusterStatus(
     Lsn Optime,
     ImmutableDictionary<string, Lsn> Slots,
@@ -221,6 +254,6 @@ public sealed record ClusterStatus(
     /// </summary>
     public ImmutableDictionary<string, Lsn> Flushed { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
 
-    /// <summary>The value as stored, to write it again only when it changes; null when absent.</summary>
+    /// <summary>The stored JSON, which is used to skip redundant writes; null if the key is absent.</summary>
     public string? Raw { get; init; }
 }

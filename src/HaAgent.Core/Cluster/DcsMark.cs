@@ -1,10 +1,10 @@
 namespace HaAgent.Core.Cluster;
 
-/// <summary>How far the DCS has advanced. The mark never decreases unless the DCS loses data.</summary>
-/// <param name="ClusterId">Identifies the DCS cluster; 0 if it is not known.</param>
+/// <summary>A high-water mark of the DCS. The mark never decreases unless the DCS loses data.</summary>
+/// <param name="ClusterId">Identifies the DCS cluster; 0 if unknown.</param>
 /// <param name="Revision">
 /// The highest version among the keys <c>initialize</c>, <c>config</c>, <c>status</c>, <c>sync</c>, <c>history</c> and
-/// <c>haagent/timelines</c>; 0 if none of them exists. The global revision of etcd would not do: other users of the
-/// same etcd advance it, and so does a restore with <c>--bump-revision</c>.
+/// <c>haagent/timelines</c>; 0 if none of them exists. The global revision of etcd is unsuitable, because other clients
+/// of the same etcd advance it, and so does a restore with <c>--bump-revision</c>.
 /// </param>
 public readonly record struct DcsMark(ulong ClusterId, long Revision);

@@ -2,28 +2,33 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>What the configuration store said, or that it said nothing in time.</summary>
+/// <summary>The result of reading the DCS: a snapshot, or the reason why none is available.</summary>
 public abstract record DcsReading
 {
     private DcsReading() { }
 
-    /// <summary>One consistent picture: a watch-fed cache that was started by a linearizable read.</summary>
-    /// <param name="AsOf">When the picture was last known to be current.</param>
+    /// <summary>
+    /// A consistent snapshot, from a linearizable read or from a cache that a watch has updated since such a read.
+    /// </summary>
+    /// <param name="AsOf">When the snapshot was last known to be current.</param>
     public sealed record Answered(ClusterState Cluster, Instant AsOf) : DcsReading;
 
-    /// <summary>No answer before the deadline. It tells nothing about who leads (S6).</summary>
+    /// <summary>
+    /// The DCS did not respond before the deadline. This proves nothing about the leader lock (S6 in
+    /// docs/invariants.md).
+    /// </summary>
     public sealed record Silent(DcsFailure Failure) : DcsReading;
 }
 
-/// <summary>Why the store told nothing.</summary>
+/// <summary>The reason why the DCS is unavailable.</summary>
 public enum DcsFailure
 {
-    /// <summary>No answer in time from any endpoint.</summary>
+    /// <summary>No endpoint responded in time.</summary>
     TimedOut,
 
     /// <summary>No endpoint accepted a connection.</summary>
     Unreachable,
 
-    /// <summary>It answered, but not in a way that tells anything: an unknown status, a stale member, no quorum.</summary>
+    /// <summary>The response was unusable: an unknown status, a stale etcd member, or no quorum.</summary>
     Unclear,
 }

@@ -2,31 +2,33 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>The DCS was restored, wiped or replaced, and no leader has repaired it yet.</summary>
-/// <param name="Evidence">How the rollback was noticed, for the log.</param>
-/// <remarks>docs/adr/0028-dcs-rollback.md.</remarks>
+/// <summary>
+/// Records that the DCS was restored, wiped or replaced, and that no leader has repaired its keys yet.
+/// </summary>
+/// <param name="Evidence">How the rollback was detected, for the log.</param>
+/// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
 public sealed record DcsRollback(Instant NoticedAt, string Evidence)
 {
-    /// <summary>This node was the last leader that it saw before the rollback.</summary>
+    /// <summary>Whether this node was the leader in its last snapshot before the rollback.</summary>
     public bool WasLeader { get; init; }
 
     /// <summary>The versions of the leader key and of the leader's member key when the rollback was noticed.</summary>
     public (DcsVersion? Key, DcsVersion? Member) Leader { get; init; }
 
-    /// <summary>The rollback happened while no agent ran here, so this node may have missed any changes.</summary>
+    /// <summary>Whether the rollback happened while the agent was down, so that it may have missed changes.</summary>
     public bool WasMissed { get; init; }
 
     /// <summary>The version of a <c>/config</c> that is older than the one seen before; otherwise null.</summary>
     public DcsVersion? StaleConfig { get; init; }
 
-    /// <summary>The version of a <c>/failover</c> request that the rollback brought back; otherwise null.</summary>
+    /// <summary>The version of a <c>/failover</c> request that the rollback restored; otherwise null.</summary>
     public DcsVersion? StaleRequest { get; init; }
 
     /// <summary>The version of an active <c>/sync</c> when the rollback was noticed; otherwise null.</summary>
     public DcsVersion? StaleSync { get; init; }
 
-    /// <summary>Compares two successive readings of one agent.</summary>
-    /// <returns>Null if <paramref name="now"/> can follow from <paramref name="before"/>.</returns>
+    /// <summary>Detects a rollback by comparing two successive snapshots.</summary>
+    /// <returns>Null if <paramref name="now"/> is a possible successor of <paramref name="before"/>.</returns>
     internal static DcsRollback? Between(ClusterState before, ClusterState now, Instant at)
     {
         // A failed bootstrap deletes its keys, and that is not a loss of data.
@@ -46,26 +48,32 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
         };
     }
 
-    /// <summary>Compares the first reading of an agent with what the previous agent saved.</summary>
-    /// <returns>Null if <paramref name="now"/> can follow from the saved values.</returns>
+    /// <summary>
+    /// Detects a rollback by comparing the agent's first snapshot with the values that its previous run saved.
+    /// </summary>
+    /// <returns>Null if <paramref name="now"/> is a possible successor of the saved values.</returns>
     internal static DcsRollback? Since(DcsMark mark, Timeline timeline, ClusterState now, Instant at)
     {
         var evidence = Compare(mark, now.Mark);
         if (evidence is null && timeline > now.HighestTimeline)
         {
-            evidence = $"it knows timeline {now.HighestTimeline}, but the cluster has reached timeline {timeline}";
+            evidence =
+                $"its highest timeline is {now.HighestTimeline}, but the cluster has reached timeline {timeline}";
         }
 
-        return evidence is null
-            ? null
-            : Noticed(now, at, evidence) with
-            {
-                WasMissed = true,
-                StaleRequest = now.Failover.IsPresent ? now.Failover.Version : null,
-            };
+        if (evidence is null)
+        {
+            return null;
+        }
+
+        return Noticed(now, at, evidence) with
+        {
+            WasMissed = true,
+            StaleRequest = now.Failover.IsPresent ? now.Failover.Version : null,
+        };
     }
 
-    /// <summary>Whether the leader has replaced every record that the rollback brought back.</summary>
+    /// <summary>Whether the leader has replaced every record that the rollback restored.</summary>
     internal bool IsRepairedIn(ClusterState cluster) =>
         cluster.Config is not null
         && cluster.ConfigVersion != StaleConfig

@@ -2,60 +2,88 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>The store, in outcomes rather than in its own nouns. Implementations: etcd v3; later Consul; the simulated one.</summary>
+/// <summary>
+/// The distributed configuration store (DCS) of one cluster. It is implemented for etcd v3 and by the simulator.
+/// </summary>
 /// <remarks>
-/// No method throws for an expected failure: silence and refusal are values. <see cref="OperationCanceledException"/> means that
-/// <c>stop</c> was signalled. Every call ends by its <c>notAfter</c>. Calls about the lease are made one at a time.
+/// Timeouts, network errors and rejected writes are returned as values, not thrown.
+/// <see cref="OperationCanceledException"/> is thrown only if the caller's token is canceled. Every call completes by
+/// its deadline, which is on the monotonic clock. The caller makes at most one call about the lease at a time.
 /// </remarks>
 public interface IDcs : IAsyncDisposable
 {
-    /// <summary>The newest picture, without waiting: the watch-fed cache, or why there is none.</summary>
+    /// <summary>
+    /// The cached snapshot, which a watch keeps current, or the reason why there is none. Never blocks.
+    /// </summary>
     DcsReading Latest { get; }
 
-    /// <summary>Raised on any thread when something changed that may matter to a decision.</summary>
+    /// <summary>Raised on an arbitrary thread after a change that may affect a decision.</summary>
     event Action<DcsChange>? Changed;
 
-    /// <summary>The picture, waiting for the cache to be (re)built if it is not ready.</summary>
+    /// <summary>Returns the cached snapshot. If the cache is not ready, waits for it until the deadline.</summary>
     Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>A linearizable read past the cache, for answers to operators and for configuration writes.</summary>
+    /// <summary>
+    /// Performs a linearizable read that bypasses the cache, for operator requests and configuration changes.
+    /// </summary>
     Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>Takes the leader key if nobody holds it, under this agent's lease (granted if need be).</summary>
-    /// <remarks>A lost reply is read back before it is reported as unknown.</remarks>
+    /// <summary>Acquires the leader lock if it is free. A lease is granted first if this agent has none.</summary>
+    /// <remarks>
+    /// If the response is lost, the key is read back before <see cref="LeaseOutcome.Unknown"/> is returned.
+    /// </remarks>
     Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>After the bootstrap of a cluster: puts the leader key under the own lease, whatever is there.</summary>
+    /// <summary>
+    /// Writes the leader key with this agent's lease, overwriting any holder. Used only after a bootstrap.
+    /// </summary>
     Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop);
 
     /// <summary>
-    /// Prolongs the own lease on the leader key and confirms it; moves the key to a new lease when it hangs on another one
-    /// (after a restart of the agent) by the store's compare-and-set.
+    /// Renews the lease and confirms that this node still holds the leader lock. If the key has this node's name but
+    /// another lease, as after a restart of the agent, a compare-and-set attaches it to the current lease.
     /// </summary>
-    /// <param name="mayCreate">When the key is gone: create it again. Never around a primary that held a confirmed lease.</param>
+    /// <param name="mayCreate">
+    /// Whether to create the key if it is missing. Must be false for a primary that has held a confirmed lease.
+    /// </param>
+    /// <returns>
+    /// <see cref="LeaseOutcome.Held"/> with the guaranteed TTL; <see cref="LeaseOutcome.NotHeld"/> if the DCS proves
+    /// the loss; otherwise <see cref="LeaseOutcome.Unknown"/>.
+    /// </returns>
     Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop);
 
     /// <summary>
-    /// After the DCS went back: puts the leader key under the own lease, whatever name it holds, if it still has the
-    /// version <paramref name="over"/>. A lease that the DCS no longer knows is replaced.
+    /// Reclaims the leader lock after a DCS rollback: overwrites the leader key, whichever member it names, if it still
+    /// has the version <paramref name="over"/>. A lease that the DCS no longer knows is replaced.
     /// </summary>
-    /// <param name="over">The version of the leader key; <see cref="DcsVersion.Absent"/> if there is none.</param>
+    /// <param name="over">
+    /// The expected version of the leader key; <see cref="DcsVersion.Absent"/> if there is no key.
+    /// </param>
     Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop);
 
-    /// <summary>Deletes the leader key if it still holds the own name. If that fails, the key expires.</summary>
-    /// <remarks>Where the outcome is unknown it may happen later, but never to a key that was acquired or confirmed after this call.</remarks>
+    /// <summary>
+    /// Deletes the leader key if it still has this node's name. If the call fails, the key expires with its lease.
+    /// </summary>
+    /// <remarks>
+    /// After <see cref="WriteOutcome.Unknown"/> the deletion may still happen, but never to a key that was acquired or
+    /// renewed after this call.
+    /// </remarks>
     Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>Writes the own member key under the own lease; skipped when it already holds this value on that lease.</summary>
+    /// <summary>
+    /// Writes this node's member key with the agent's lease. Does nothing if the key already has this value and lease.
+    /// </summary>
     Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop);
 
-    /// <summary>Keeps the lease of the member key alive on a node that does not lead; grants one if there is none.</summary>
+    /// <summary>
+    /// Renews the lease of the member key on a node that is not the leader. Grants a lease if there is none.
+    /// </summary>
     Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>Creates a key that must not exist.</summary>
+    /// <summary>Creates a key. Returns <see cref="WriteOutcome.Refused"/> if the key exists.</summary>
     Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop);
 
-    /// <summary>Writes a key; with <paramref name="expected"/> only if it has that version.</summary>
+    /// <summary>Writes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
     Task<WriteOutcome> WriteAsync(
         DcsRecord record,
         string value,
@@ -64,16 +92,18 @@ public interface IDcs : IAsyncDisposable
         CancellationToken stop
     );
 
-    /// <summary>Deletes a key; with <paramref name="expected"/> only if it has that version.</summary>
+    /// <summary>Deletes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
     Task<WriteOutcome> DeleteAsync(DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop);
 
     /// <summary>
-    /// Writes or deletes a key that has this version, if this agent holds the leader key at the moment when the store does it. So a request that
-    /// arrives late, when another has led meanwhile, changes nothing.
+    /// Writes or deletes a key if it has the expected version and this agent holds the leader lock. The DCS checks both
+    /// conditions atomically, so a delayed request changes nothing after another member has become leader.
     /// </summary>
-    /// <param name="value">Null: delete the key.</param>
-    /// <returns><see cref="WriteOutcome.Refused"/>: another version is there, or this agent does not hold the leader key.</returns>
-    /// <remarks>A lost reply is read back before it is reported as unknown.</remarks>
+    /// <param name="value">The new value; null deletes the key.</param>
+    /// <returns><see cref="WriteOutcome.Refused"/> if either condition fails.</returns>
+    /// <remarks>
+    /// If the response is lost, the key is read back before <see cref="WriteOutcome.Unknown"/> is returned.
+    /// </remarks>
     Task<WriteOutcome> WriteWhileLeadingAsync(
         DcsRecord record,
         string? value,
@@ -82,14 +112,16 @@ public interface IDcs : IAsyncDisposable
         CancellationToken stop
     );
 
-    /// <summary>New effective timing (a changed <c>ttl</c> means a new lease with the next renewal).</summary>
+    /// <summary>
+    /// Applies new timing settings. After a change of <c>ttl</c>, the next renewal grants a new lease.
+    /// </summary>
     void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout);
 
-    /// <summary>What an operator should know of this store, once, such as a version that breaks an assumption. Empty if nothing.</summary>
+    /// <summary>Warnings about this DCS to log once, for example about an unsupported version. May be empty.</summary>
     IReadOnlyList<string> Notices { get; }
 }
 
-/// <summary>The keys that are not a lease's: <c>initialize</c>, <c>config</c>, ...</summary>
+/// <summary>The DCS keys of a cluster that are not attached to a lease.</summary>
 public enum DcsRecord
 {
     Initialize,
@@ -103,7 +135,7 @@ public enum DcsRecord
     Timelines,
 }
 
-/// <summary>What changed in the store, as far as wakers care.</summary>
+/// <summary>The kinds of change that <see cref="IDcs.Changed"/> reports.</summary>
 [Flags]
 public enum DcsChange
 {
@@ -115,32 +147,43 @@ public enum DcsChange
     Status = 16,
     Other = 32,
 
-    /// <summary>The picture became available, or was lost.</summary>
+    /// <summary>The snapshot became available or unavailable.</summary>
     Availability = 64,
 }
 
-/// <summary>How an attempt on the leader key ended.</summary>
+/// <summary>The outcome of an attempt to acquire or renew the leader lock.</summary>
 public enum LeaseOutcome
 {
-    /// <summary>Held and confirmed.</summary>
+    /// <summary>The DCS confirmed that this node holds the lock.</summary>
     Held,
 
-    /// <summary>Proven not to be held: the compare failed, or the lease is gone and with it the key.</summary>
+    /// <summary>
+    /// The DCS proved that this node does not hold the lock: the comparison failed, or the lease has expired.
+    /// </summary>
     NotHeld,
 
-    /// <summary>The reply was lost or proves nothing. Treat as not held when acquiring, as unconfirmed when renewing.</summary>
+    /// <summary>
+    /// The response was lost or inconclusive. An acquisition counts as failed, and a renewal as unconfirmed.
+    /// </summary>
     Unknown,
 }
 
-/// <param name="SentAt">Taken before the request that prolonged the lease left; meaningful when held.</param>
-/// <param name="GuaranteedFor">For how long from then the store documents that nobody else can get the key.</param>
-/// <param name="Detail">For the operator: what was answered, by whom.</param>
+/// <summary>The result of an attempt to acquire or renew the leader lock.</summary>
+/// <param name="SentAt">
+/// The time just before the request that extended the lease was sent. Set only if the lock is held.
+/// </param>
+/// <param name="GuaranteedFor">
+/// For how long after <see cref="SentAt"/> the DCS guarantees that no other member can acquire the lock.
+/// </param>
+/// <param name="Detail">A description of the response, for the log.</param>
 public sealed record LeaseAnswer(LeaseOutcome Outcome, Instant SentAt, TimeSpan GuaranteedFor, string Detail)
 {
-    /// <summary>The lease (session) that the key hangs on, for the deadline word; 0 when not held.</summary>
+    /// <summary>
+    /// The ID of the lease of the leader key, for the lease guard's deadline record; 0 if the lock is not held.
+    /// </summary>
     public long LeaseId { get; init; }
 
-    /// <summary>Of a key that is not held: nobody holds it.</summary>
+    /// <summary>With <see cref="LeaseOutcome.NotHeld"/>: whether no other member holds the lock either.</summary>
     public bool IsFree { get; init; }
 
     public static LeaseAnswer NotHeld(string detail) => new(LeaseOutcome.NotHeld, default, default, detail);
@@ -148,16 +191,19 @@ public sealed record LeaseAnswer(LeaseOutcome Outcome, Instant SentAt, TimeSpan 
     public static LeaseAnswer Unknown(string detail) => new(LeaseOutcome.Unknown, default, default, detail);
 }
 
+/// <summary>The outcome of a write to the DCS.</summary>
 public enum WriteOutcome
 {
     Written,
 
-    /// <summary>The compare failed: the key is not what was expected.</summary>
+    /// <summary>The comparison failed: the key does not have the expected version or holder.</summary>
     Refused,
 
-    /// <summary>No answer, or one that proves nothing: it may or may not have been written.</summary>
+    /// <summary>The response was lost or inconclusive. The write may or may not have happened.</summary>
     Unknown,
 
-    /// <summary>The store does not take it: it is out of space, or the user that it knows us by may not write the key.</summary>
+    /// <summary>
+    /// The DCS rejected the write: it is out of space, or the agent's user lacks permission for the key.
+    /// </summary>
     Denied,
 }

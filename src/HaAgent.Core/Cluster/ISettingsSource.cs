@@ -2,23 +2,30 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>Effective settings from the store's document and the local configuration. What is not valid leaves the last valid one in force.</summary>
+/// <summary>
+/// Provides the effective settings, which merge the dynamic configuration in the DCS with the local configuration. If a
+/// new value is invalid, the last valid one stays in effect.
+/// </summary>
 public interface ISettingsSource
 {
-    /// <summary>The settings in force now.</summary>
+    /// <summary>The settings that are currently in effect.</summary>
     HaSettings Current { get; }
 
-    /// <summary>The dynamic configuration in force, compact JSON: what a leader writes when the store has none.</summary>
+    /// <summary>
+    /// The dynamic configuration in effect, as compact JSON. The leader writes it if <c>/config</c> is missing.
+    /// </summary>
     string DynamicJson { get; }
 
-    /// <summary>Takes a document that the store holds. An unusable one is logged and changes nothing.</summary>
+    /// <summary>Applies a dynamic configuration from the DCS. An unusable document is logged and ignored.</summary>
     void Accept(ConfigDocument document);
 
-    /// <summary>Reads the local configuration again. Problems are logged and change nothing.</summary>
+    /// <summary>
+    /// Reloads the local configuration. If that fails, the error is logged and the settings stay unchanged.
+    /// </summary>
     void ReloadLocal();
 }
 
-/// <summary>Who this node is, as published.</summary>
-/// <param name="ConnUrl"><c>postgres://host:port/database</c>.</param>
-/// <param name="ApiUrl"><c>http://host:port/patroni</c>.</param>
+/// <summary>The name and addresses that this node publishes.</summary>
+/// <param name="ConnUrl">The PostgreSQL URL, <c>postgres://host:port/database</c>.</param>
+/// <param name="ApiUrl">The REST API URL, <c>http://host:port/patroni</c>.</param>
 public sealed record NodeIdentity(Model.NodeName Name, string Scope, string ConnUrl, string ApiUrl, string? ProxyUrl);

@@ -2,11 +2,16 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>How the leader key was seen to vanish.</summary>
-/// <param name="ByExpiry">True: with the leader's lease. False: released (deleted alone). Null: not seen how.</param>
-/// <param name="Early">By expiry, yet less than a lease's length after the leader last showed a sign of life.</param>
+/// <summary>Describes how the leader key disappeared.</summary>
+/// <param name="ByExpiry">True if the lease expired, false if the leader released the lock, null if unknown.</param>
+/// <param name="Early">
+/// Whether the lease expired less than <c>ttl</c> after the leader's last visible activity in the DCS.
+/// </param>
 public sealed record LeaderLoss(Instant At, NodeName Leader, bool? ByExpiry, bool Early)
 {
-    /// <summary>A store's granularity and a cycle's upkeep: a lease that ends this little "early" ended on time.</summary>
+    /// <summary>
+    /// A lease that expires at most this early counts as on time. The tolerance covers the granularity of the DCS and
+    /// the housekeeping writes that follow a renewal.
+    /// </summary>
     internal static readonly TimeSpan ExpirySlack = TimeSpan.FromSeconds(2);
 }

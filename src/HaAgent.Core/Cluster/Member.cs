@@ -4,29 +4,33 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>What a member last published about itself. Everything but the name may be missing.</summary>
+/// <summary>The record that a member last published in its DCS key. Every field except the name is optional.</summary>
 public sealed record Member
 {
     public required NodeName Name { get; init; }
 
-    /// <summary><c>postgres://host:port/database</c>, without credentials; null when not published.</summary>
+    /// <summary>
+    /// The PostgreSQL URL, <c>postgres://host:port/database</c>, without credentials; null if not published.
+    /// </summary>
     public string? ConnUrl { get; init; }
 
-    /// <summary><c>http://host:port/patroni</c>; null when not published.</summary>
+    /// <summary>The REST API URL, <c>http://host:port/patroni</c>; null if not published.</summary>
     public string? ApiUrl { get; init; }
 
-    /// <summary>State text as published; <c>unknown</c> when missing.</summary>
+    /// <summary>The published state; <c>unknown</c> if missing.</summary>
     public string State { get; init; } = "unknown";
 
-    /// <summary>Role text as published (<c>master</c> of old peers reads as <c>primary</c>); empty when missing.</summary>
+    /// <summary>
+    /// The published role; empty if missing. The <c>master</c> of older Patroni versions is read as <c>primary</c>.
+    /// </summary>
     public string Role { get; init; } = "";
 
-    /// <summary>The Patroni version the member speaks as; null when missing.</summary>
+    /// <summary>The Patroni version that the member reports; null if missing.</summary>
     public string? Version { get; init; }
 
     public Tags Tags { get; init; } = Tags.None;
 
-    /// <summary>Primary: flush position. Standby: the furthest of received and replayed.</summary>
+    /// <summary>The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.</summary>
     public Lsn Position { get; init; }
     public Lsn ReceiveLsn { get; init; }
     public Lsn ReplayLsn { get; init; }
@@ -41,37 +45,42 @@ public sealed record Member
     public bool Pause { get; init; }
     public bool PendingRestart { get; init; }
 
-    /// <summary>It has said that it can keep times below the peers' minimums (<c>haagent.features</c>).</summary>
+    /// <summary>
+    /// Whether the member supports timing settings below Patroni's minimums (<c>haagent.features</c>).
+    /// </summary>
     public bool CanKeepShortTimes { get; init; }
 
-    /// <summary>The <c>ttl</c> of its lease while it uses such times; null: it does not.</summary>
+    /// <summary>
+    /// The <c>ttl</c> of the member's lease if it uses timing settings below Patroni's minimums; otherwise null.
+    /// </summary>
     public TimeSpan? ShortTtl { get; init; }
 
     /// <summary>
-    /// The logical slots of which it has a usable copy (<c>haagent.logical_slots</c>); null for a Patroni member, which
-    /// does not report them.
+    /// The logical slots of which the member has a usable copy (<c>haagent.logical_slots</c>); null for a Patroni
+    /// member, which does not report them.
     /// </summary>
     public ImmutableArray<string>? UsableLogicalSlots { get; init; }
 
-    /// <summary>The member has noticed that the DCS went back, and has not yet seen a leader repair it.</summary>
+    /// <summary>Whether the member has detected a DCS rollback and has not yet seen a leader repair it.</summary>
     public bool ReportsDcsRollback { get; init; }
 
-    /// <summary>The timeline of the last leader that it knows of; published only during a rollback.</summary>
+    /// <summary>The timeline of the last leader known to the member; published only after a DCS rollback.</summary>
     public Timeline ClusterTimeline { get; init; }
 
-    /// <summary>Its data directory may lack commits that were acknowledged under its name.</summary>
+    /// <summary>Whether the member's data directory may lack commits that were acknowledged under its name.</summary>
     public bool IsDataUnverified { get; init; }
 
     /// <summary>
-    /// The record is unreadable. The addresses and tags are from the last good one, if any; the rest is unknown.
+    /// Whether the record is unreadable. The addresses and tags then come from the last readable record, if any, and
+    /// the other fields are unknown.
     /// </summary>
     public bool IsUnreadable { get; init; }
 
-    /// <summary>The lease the key hangs on.</summary>
+    /// <summary>The lease that the member key is attached to.</summary>
     public long LeaseId { get; init; }
     public DcsVersion KeyVersion { get; init; }
 
-    /// <summary>The value as stored: for listings, which show fields that the decisions do not need.</summary>
+    /// <summary>The stored JSON, for listings that show fields which this type does not parse.</summary>
     public string Raw { get; init; } = "{}";
 
     public bool IsRunning => State == "running";

@@ -6,8 +6,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Cluster;
 
 /// <summary>A permanent logical slot that was lost, so that the primary had to create it again.</summary>
-/// <param name="Member">The primary at that time.</param>
-/// <param name="At">When it found the slot missing, in ISO 8601.</param>
+/// <param name="Member">The primary that recreated the slot.</param>
+/// <param name="At">When the primary found the slot missing, in ISO 8601 format.</param>
 public sealed record RecreatedSlot(string Name, NodeName Member, string At);
 
 /// <summary>The key <c>haagent/recreated_slots</c>: the losses that no operator has acknowledged yet.</summary>
@@ -18,9 +18,9 @@ public sealed record RecreatedSlots(ImmutableArray<RecreatedSlot> Slots, DcsVers
     public bool Contains(string name) => Slots.Any(slot => slot.Name == name);
 
     /// <summary>
-    /// The value of the key, for example <c>{"reports":{"member":"b","at":"2030-01-01T03:00:00+00:00"}}</c>.
+    /// Returns the JSON for the key, for example <c>{"reports":{"member":"b","at":"2030-01-01T03:00:00+00:00"}}</c>.
     /// </summary>
-    /// <param name="slots">With distinct names.</param>
+    /// <param name="slots">The slots, which must have distinct names.</param>
     public static string Write(IEnumerable<RecreatedSlot> slots)
     {
         ArgumentNullException.ThrowIfNull(slots);

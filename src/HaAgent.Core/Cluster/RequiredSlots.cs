@@ -30,9 +30,9 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
     public ImmutableArray<string> MissingOn(NodeName member) =>
         cluster.Find(member)?.UsableLogicalSlots is { } usable ? names.RemoveRange(usable) : [];
 
-    /// <summary>Orders candidates; lower is better.</summary>
+    /// <summary>Ranks a candidate by its slot copies; lower is better.</summary>
     /// <returns>
-    /// 0 with all copies, 1 if that is unknown (Patroni), otherwise 1 plus the number of missing copies.
+    /// 0 if it has all copies, 1 if that is unknown (Patroni), otherwise 1 plus the number of missing copies.
     /// </returns>
     public int Rank(NodeName member)
     {
@@ -41,8 +41,8 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
         return missing > 0 || isUnknown ? 1 + missing : 0;
     }
 
-    /// <summary>Checks a switchover to any one of these candidates.</summary>
-    /// <returns>Why it is refused, for the operator; null if one of them qualifies, or if there is none.</returns>
+    /// <summary>Checks whether a switchover to any one of the candidates keeps all slots.</summary>
+    /// <returns>The error message for the operator; null if a candidate qualifies or the list is empty.</returns>
     public string? WhyRefused(IReadOnlyCollection<NodeName> candidates)
     {
         ArgumentNullException.ThrowIfNull(candidates);

@@ -5,23 +5,32 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Cluster;
 
 /// <summary>
-/// May times below the peers' minimums be used? Only while every member whose key was seen in the last hour has said that it can
-/// keep them. A peer that cannot would raise them in its own memory, and the members would judge each other by different times.
+/// Tracks whether this node may use short timing: <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> below Patroni's
+/// minimums.
 /// </summary>
-/// <remarks>docs/adr/0012-short-ttls.md. A member that was not heard of, or a record that cannot be read, has not said so (S6).</remarks>
-/// <param name="Others">The other members by name, as their keys last were.</param>
-/// <param name="SoundSince">Since when all of them have said so; null: one has not, or the store has shown nothing.</param>
-/// <param name="InForce">The short times are used, by this node as of now.</param>
+/// <param name="Others">The last sighting of each other member, by name.</param>
+/// <param name="SoundSince">
+/// Since when all other members have supported short timing; null if one does not, or if the DCS was unavailable.
+/// </param>
+/// <param name="InForce">Whether this node currently uses short timing.</param>
+/// <remarks>
+/// Every member seen in the last hour must have declared its support; an unreadable record declares nothing. Patroni
+/// silently raises short values to its minimums, so the members would otherwise disagree about the length of a lease.
+/// See docs/adr/0012-short-ttls.md.
+/// </remarks>
 public sealed record ShortTimes(
     ImmutableSortedDictionary<string, MemberSighting> Others,
     Instant? SoundSince,
     bool InForce
 )
 {
-    /// <summary>A member whose key is gone may come back as what it was.</summary>
+    /// <summary>How long a member is remembered after its key has disappeared, because it may return.</summary>
     public static readonly TimeSpan Remembered = TimeSpan.FromHours(1);
 
-    /// <summary>Times that are still the longer ones are lowered after so many of their <c>ttl</c>.</summary>
+    /// <summary>
+    /// The leader switches to short timing after all members have supported it for this many times the longer
+    /// <c>ttl</c>.
+    /// </summary>
     public const int SoundForTtls = 10;
 
     public static readonly ShortTimes Unknown = new(
@@ -30,7 +39,9 @@ public sealed record ShortTimes(
         InForce: false
     );
 
-    /// <summary>The first member by name that has not said that it can keep short times; nobody when all have.</summary>
+    /// <summary>
+    /// The first member, by name, that does not support short timing; the empty name if all members do.
+    /// </summary>
     public NodeName Hindrance
     {
         get
@@ -39,7 +50,7 @@ public sealed record ShortTimes(
             {
                 if (!sighting.CanKeep)
                 {
-                    return new(name);
+                    return new NodeName(name);
                 }
             }
 
@@ -47,19 +58,22 @@ public sealed record ShortTimes(
         }
     }
 
-    /// <summary>When a leader may lower its times, if nothing is seen that speaks against it; null: something does.</summary>
+    /// <summary>
+    /// Returns when a leader may switch to short timing; null if not all members are known to support it.
+    /// </summary>
     public Instant? LoweredAt(TimeSpan longerTtl) => SoundSince + (SoundForTtls * longerTtl);
 
-    /// <summary>What the current picture adds.</summary>
-    /// <param name="cluster">Null while the store is silent.</param>
-    /// <param name="settings">Those in force before it.</param>
-    /// <param name="self">This node.</param>
+    /// <summary>Returns the state after a new DCS reading.</summary>
+    /// <param name="cluster">The snapshot; null while the DCS is unavailable.</param>
+    /// <param name="settings">The settings that were in effect before this reading.</param>
+    /// <param name="self">This node's name.</param>
     public ShortTimes After(ClusterState? cluster, HaSettings settings, NodeName self, Instant now)
     {
         ArgumentNullException.ThrowIfNull(settings);
         if (cluster is null)
         {
-            // Silence proves nothing. What is in force stays; what is waited for must be seen to hold all the while.
+            // Keep the timing that is in effect. A waiting period restarts, because support must be observed
+            // throughout.
             return InForce ? this : this with { SoundSince = null };
         }
 
@@ -73,15 +87,16 @@ public sealed record ShortTimes(
     }
 
     /// <summary>
-    /// A leader lowers when it has seen long enough that all can. The others do when the leader says that it has, and not below it:
-    /// nobody judges a leader by a shorter lease than it has. While nobody leads, what was in force stays.
+    /// Decides whether to use short timing, given that all members support it. The leader switches after the waiting
+    /// period. A replica follows the leader, so that it never assumes a shorter lease than the leader has. Without a
+    /// leader, nothing changes.
     /// </summary>
     private bool MayBeUsed(ClusterState cluster, HaSettings settings, NodeName self, Instant now) =>
         cluster.LeaderMember switch
         {
             null => InForce,
             { } leader when leader.Name == self => InForce || now >= LoweredAt(settings.Ttl),
-            { } leader => leader.ShortTtl <= settings.Short?.Ttl, // false when it uses none
+            { } leader => leader.ShortTtl <= settings.Short?.Ttl, // false if the leader has no short ttl
         };
 
     private ImmutableSortedDictionary<string, MemberSighting> Seen(ClusterState cluster, NodeName self, Instant now)
@@ -99,7 +114,7 @@ public sealed record ShortTimes(
         {
             if (member.Name != self)
             {
-                updated[member.Name.Value] = new(now, member.CanKeepShortTimes);
+                updated[member.Name.Value] = new MemberSighting(now, member.CanKeepShortTimes);
             }
         }
 
@@ -107,6 +122,7 @@ public sealed record ShortTimes(
     }
 }
 
-/// <param name="LastSeen">When the member's key was last there.</param>
-/// <param name="CanKeep">What it then said.</param>
+/// <summary>The last observation of a member's key.</summary>
+/// <param name="LastSeen">When the key was last present.</param>
+/// <param name="CanKeep">Whether the member supported short timing at that time.</param>
 public readonly record struct MemberSighting(Instant LastSeen, bool CanKeep);

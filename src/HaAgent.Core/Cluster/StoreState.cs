@@ -2,41 +2,50 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>What this node has seen of the cluster in the store besides the last picture.</summary>
+/// <summary>What this node remembers from successive DCS snapshots.</summary>
 public sealed record StoreState
 {
-    /// <summary>The last picture that had a leader: who led, where it stood, how to reach it.</summary>
+    /// <summary>The last snapshot that had a leader; null if there was none.</summary>
     public ClusterState? LastLed { get; private init; }
 
-    /// <summary>How and when the leader key vanished; null while somebody leads.</summary>
+    /// <summary>How and when the leader key disappeared; null while there is a leader.</summary>
     public LeaderLoss? Loss { get; private init; }
 
-    /// <summary>When the leader last showed any sign of life in the store.</summary>
+    /// <summary>When the leader last changed the leader key, its member key or <c>/status</c>.</summary>
     public Instant? LeaderSignAt { get; private init; }
 
-    /// <summary>Since when the store answers and holds this node's own key, without a break; null: it does not.</summary>
+    /// <summary>
+    /// Since when the DCS has continuously been available and held this node's member key; otherwise null.
+    /// </summary>
     public Instant? KnownSince { get; private init; }
 
-    /// <summary>The store was seen to hold a named cluster, or this node led it: the first-contact checks are over.</summary>
+    /// <summary>
+    /// Whether this node has seen an initialized cluster in the DCS or has been its leader. The first-contact checks
+    /// are then skipped.
+    /// </summary>
     public bool HasJoined { get; private init; }
 
-    /// <summary>The last reading of the DCS; null before the first one.</summary>
+    /// <summary>The last snapshot; null before the first one.</summary>
     public ClusterState? Last { get; private init; }
 
-    /// <summary>Null unless the DCS went back and has not been repaired since.</summary>
+    /// <summary>The DCS rollback that has not been repaired yet; otherwise null.</summary>
     public DcsRollback? Rollback { get; private init; }
 
-    /// <summary>The DCS went back at some time since this agent started.</summary>
+    /// <summary>Whether a DCS rollback was detected since this agent started.</summary>
     public bool HasRolledBack { get; private init; }
 
-    /// <summary>Whether times below Patroni's minimums may be used.</summary>
+    /// <summary>Whether timing settings below Patroni's minimums may be used.</summary>
     public ShortTimes ShortTimes { get; private init; } = ShortTimes.Unknown;
 
     /// <summary>
-    /// The last leader has deleted its key: the lease that the key hung on still lives, for the leader's own record hangs on it. Stricter than
-    /// <see cref="LeaderLoss.ByExpiry"/>, as a second writer would depend on it.
+    /// Whether the last leader provably released the lock: the leader key is gone, but its lease still holds the
+    /// leader's member key. This test is stricter than <see cref="LeaderLoss.ByExpiry"/>, because a wrong answer could
+    /// allow two primaries.
     /// </summary>
-    /// <remarks>Another may have led since, unseen here, and gone on by the members' word. Whoever does that has written <c>/failsafe</c> before.</remarks>
+    /// <remarks>
+    /// Another member may have been leader in between, unseen by this node, and may now run in failsafe mode. Such a
+    /// leader must have written <c>/failsafe</c> first, so that key must be unchanged.
+    /// </remarks>
     internal bool IsGivenAway(ClusterState cluster) =>
         cluster.Leader is null
         && LastLed is { Leader: { LeaseId: not 0 } last }
@@ -53,7 +62,7 @@ public sealed record StoreState
 
     internal StoreState Joined() => this with { HasJoined = true };
 
-    /// <summary>The leader key is gone.</summary>
+    /// <summary>Records that the snapshot has no leader key.</summary>
     internal StoreState NobodyLeads(ClusterState cluster, NodeName self, Instant at, TimeSpan ttl)
     {
         if (Loss is not null || LastLed?.Leader is not { Name: var lost })
@@ -61,12 +70,12 @@ public sealed record StoreState
             return this;
         }
 
-        // A lease takes all its keys with it in one revision; a release deletes the leader key alone.
+        // An expiring lease deletes all its keys in one revision. A release deletes only the leader key.
         var isUnknown = LastLed.Find(lost) is null || cluster.Find(lost) is { IsUnreadable: true };
         bool? byExpiry = isUnknown ? null : cluster.Find(lost) is null;
         var early =
             byExpiry == true && lost != self && LeaderSignAt is { } sign && at - sign < ttl - LeaderLoss.ExpirySlack;
-        return this with { Loss = new(at, lost, byExpiry, early) };
+        return this with { Loss = new LeaderLoss(at, lost, byExpiry, early) };
     }
 
     internal StoreState SomebodyLeads(ClusterState cluster, Instant at)
@@ -80,7 +89,7 @@ public sealed record StoreState
         return this with { LastLed = cluster, Loss = null, LeaderSignAt = isQuiet ? LeaderSignAt : at };
     }
 
-    /// <summary>What each look adds, whether the store answers or not.</summary>
+    /// <summary>Records one iteration's observation, whether or not the DCS is available.</summary>
     internal StoreState Seen(bool isKnown, ShortTimes shortTimes, Instant at) =>
         this with
         {

@@ -2,15 +2,22 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster;
 
-/// <summary>Which timeline numbers the cluster has used: a key of this product's own, which Patroni neither reads nor writes.</summary>
+/// <summary>
+/// The <c>/haagent/timelines</c> key, which records the timeline IDs that the cluster has used. Patroni ignores it.
+/// </summary>
+/// <param name="Highest">
+/// The highest ID known to be used or reserved. The promotion that reserved it may never have happened.
+/// </param>
+/// <param name="Current">The timeline of the last leader that wrote the key; unknown if none did.</param>
+/// <param name="Leader">The leader on <see cref="Current"/>.</param>
+/// <param name="Parent">
+/// The parent timeline and switch point of <see cref="Current"/>; unknown for a cluster's first timeline.
+/// </param>
 /// <remarks>
-/// PostgreSQL gives a promoted server the first number of which it has no history file. A server that never heard of the last leader would
-/// take that leader's number again, and nothing could tell the two timelines apart. docs/adr/0015.
+/// On promotion, PostgreSQL picks the first ID for which it has no history file. A server that never received the last
+/// leader's history file would reuse that leader's ID, and the two timelines would be indistinguishable. See
+/// docs/adr/0015-timeline-numbers-are-used-once.md.
 /// </remarks>
-/// <param name="Highest">No server has used a higher number, as far as is known. It may be reserved for a promotion that never came.</param>
-/// <param name="Current">The timeline of the last leader that wrote this; unknown if none did.</param>
-/// <param name="Leader">Who led on it.</param>
-/// <param name="Parent">The timeline that <paramref name="Current"/> began from, and where it left it; unknown for the first of a cluster.</param>
 public sealed record TimelineNumbers(
     Timeline Highest,
     Timeline Current,
@@ -21,9 +28,13 @@ public sealed record TimelineNumbers(
 {
     public static readonly TimelineNumbers None = new(default, default, NodeName.Nobody, default, DcsVersion.Absent);
 
-    /// <summary>This was written for the timeline that the history's last line led to. A leader of another kind may have gone on since.</summary>
+    /// <summary>
+    /// Whether this record describes the timeline that starts at the last line of <c>/history</c>. It does not if a
+    /// Patroni member has been promoted since.
+    /// </summary>
     public bool Continues(HistoryLine last) =>
         Current > Parent.Timeline
         && Parent == new WalPosition(last.ParentTimeline, last.SwitchPoint)
-        && (last.NewLeader is null || last.NewLeader == Leader.Value); // two may have been promoted at one position
+        // two members may be promoted at the same LSN
+        && (last.NewLeader is null || last.NewLeader == Leader.Value);
 }

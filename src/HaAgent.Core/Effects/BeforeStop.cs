@@ -4,10 +4,14 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>The operator's own step before an orderly stop. Whatever comes of it, the stop follows; and no fence waits for it.</summary>
+/// <summary>
+/// Runs the operator's <c>before_stop</c> script before a clean shutdown. The shutdown proceeds whatever the result,
+/// and fencing never waits for the script.
+/// </summary>
 internal sealed class BeforeStop(IPostgresServer postgres, IOperatorScripts scripts, ISettingsSource settings)
 {
-    /// <exception cref="OperationCanceledException"><paramref name="cancelled"/> was signalled.</exception>
+    /// <summary>Runs the script until it ends or the server exits.</summary>
+    /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public async Task RunAsync(Action<string> phase, CancellationToken cancelled)
     {
         var (command, limit) = (settings.Current.Commands.BeforeStop, settings.Current.ScriptTimeout);
@@ -16,7 +20,7 @@ internal sealed class BeforeStop(IPostgresServer postgres, IOperatorScripts scri
             return;
         }
 
-        // A server that dies meanwhile is to be started again, and not when a script has ended that was to prepare its end.
+        // If the server crashes meanwhile, abandon the script, so that it does not delay the restart.
         phase("before_stop");
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
         var script = scripts.RunAsync("before_stop", command, limit, over.Token);
@@ -36,7 +40,7 @@ internal sealed class BeforeStop(IPostgresServer postgres, IOperatorScripts scri
         }
         catch (OperationCanceledException)
         {
-            // The other one came first.
+            // Expected for the task that did not finish first.
         }
     }
 }

@@ -5,14 +5,16 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Log lines about what was done for a decision, and what came of it.</summary>
-/// <remarks>Values that the sentence does not name, such as a reason's id, are fields of the JSON log.</remarks>
+/// <summary>Log messages about the execution of decisions.</summary>
+/// <remarks>
+/// Parameters that a message does not mention, such as a reason ID, appear as fields in the JSON log.
+/// </remarks>
 internal static partial class EffectsLog
 {
     [LoggerMessage(
         EventId = 2020,
         Level = LogLevel.Information,
-        Message = "The leader lock is held, confirmed for {Length} from {Ago} ago"
+        Message = "The leader lock is confirmed for {Length}, counted from {Ago} ago"
     )]
     public static partial void LeaseHeld(ILogger logger, TimeSpan length, TimeSpan ago);
 
@@ -22,7 +24,7 @@ internal static partial class EffectsLog
     [LoggerMessage(
         EventId = 2022,
         Level = LogLevel.Warning,
-        Message = "The store did not confirm the leader lock: {Detail}"
+        Message = "The DCS did not confirm the leader lock: {Detail}"
     )]
     public static partial void LeaseUnknown(ILogger logger, string detail);
 
@@ -33,7 +35,11 @@ internal static partial class EffectsLog
     )]
     public static partial void LeaseReleased(ILogger logger, Lsn finalPosition, WriteOutcome outcome);
 
-    [LoggerMessage(EventId = 2024, Level = LogLevel.Warning, Message = "Writing {Record} to the store: {Outcome}")]
+    [LoggerMessage(
+        EventId = 2024,
+        Level = LogLevel.Warning,
+        Message = "Could not write the {Record} key to the DCS: {Outcome}"
+    )]
     public static partial void RecordNotWritten(ILogger logger, string record, WriteOutcome outcome);
 
     [LoggerMessage(EventId = 2030, Level = LogLevel.Information, Message = "Job started: {Label}")]
@@ -55,34 +61,31 @@ internal static partial class EffectsLog
     )]
     public static partial void StopLingers(ILogger logger, int seconds, string waitsFor);
 
-    [LoggerMessage(EventId = 2050, Level = LogLevel.Information, Message = "Answer of {Peer}: {Answer}")]
+    [LoggerMessage(EventId = 2050, Level = LogLevel.Information, Message = "Status of member {Peer}: {Answer}")]
     public static partial void Answer(ILogger logger, NodeName peer, string answer);
 
     [LoggerMessage(
         EventId = 2051,
         Level = LogLevel.Warning,
-        Message = "Member {Peer} has not agreed that this primary goes on without the store: {Detail}"
+        Message = "Member {Peer} did not acknowledge the failsafe request: {Detail}"
     )]
     public static partial void ConsentRefused(ILogger logger, NodeName peer, string detail);
 
     [LoggerMessage(
         EventId = 2052,
         Level = LogLevel.Information,
-        Message = "{Leader} cannot reach the store and goes on as primary: this node has agreed to lead nowhere for {Length}, and will each time it is asked again"
+        Message = "The leader {Leader} cannot reach the DCS and stays primary in failsafe mode. "
+            + "This node will not become leader for {Length} after each of its requests"
     )]
     public static partial void PromiseGiven(ILogger logger, NodeName leader, TimeSpan length);
 
     [LoggerMessage(
         EventId = 2060,
         Level = LogLevel.Information,
-        Message = "The agent ends with exit code {Code}: {Reason}"
+        Message = "The agent exits with code {Code}: {Reason}"
     )]
     public static partial void Ending(ILogger logger, int code, string reason, ReasonId reasonId);
 
-    [LoggerMessage(
-        EventId = 1100,
-        Level = LogLevel.Critical,
-        Message = "The agent ends with exit code {Code}: {Reason}"
-    )]
+    [LoggerMessage(EventId = 1100, Level = LogLevel.Critical, Message = "The agent exits with code {Code}: {Reason}")]
     public static partial void GivingUp(ILogger logger, int code, string reason, ReasonId reasonId);
 }

@@ -9,7 +9,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary><c>failsafe_mode</c>: asks the members for their word, and gives this node's own.</summary>
+/// <summary>
+/// Implements <c>failsafe_mode</c>: requests promises from the members as leader, and gives promises as a replica.
+/// </summary>
 internal sealed class FailsafeEffects(
     IPeers peers,
     IPromiseFile file,
@@ -21,10 +23,10 @@ internal sealed class FailsafeEffects(
 {
     private const string Activity = "the failsafe promise file";
 
-    /// <summary>The last one that lies on the disk; null: none does.</summary>
+    /// <summary>The last promise that was saved to disk; null if there is none.</summary>
     private Promise? _saved;
 
-    /// <summary>What an earlier agent has promised binds this one, too.</summary>
+    /// <summary>Loads the promise of the previous agent process, which binds this process too.</summary>
     public void Adopt()
     {
         if (file.Read() is { } promise)
@@ -34,7 +36,10 @@ internal sealed class FailsafeEffects(
         }
     }
 
-    /// <summary>A promise that does not bind any more must not bind the next agent: this node may lead by then.</summary>
+    /// <summary>
+    /// Deletes a saved promise that no longer applies. Otherwise it would bind the next agent process, although this
+    /// node may be the leader by then.
+    /// </summary>
     public void Follow(NodeState state)
     {
         if (_saved is { } saved && state.Failsafe.Promise is null)
@@ -50,10 +55,12 @@ internal sealed class FailsafeEffects(
         background.Run(AskAsync(v, ask));
     }
 
-    /// <summary>The promise binds from here on. That it was given is said when a restart cannot undo it any more.</summary>
+    /// <summary>
+    /// Gives a promise. It takes effect immediately, but is acknowledged only after it has been saved to disk.
+    /// </summary>
     public void Promise(Ticket ticket, OperatorRequest.Promise asked)
     {
-        var now = Instant.Now(clock); // not the view's: that may be older than the question
+        var now = Instant.Now(clock); // the view may predate the request
         var promise = new Promise(asked.To, now, now + asked.For);
         if (node.State.Failsafe.Promise is not { } last || last.Until < now)
         {
@@ -75,24 +82,23 @@ internal sealed class FailsafeEffects(
         var answers = ask.Members.IsEmpty
             ? []
             : await peers.AskConsentAsync(ask.Members, question, ask.Timeout, CancellationToken.None);
-        var promisedFor = (TimeSpan?)v.Settings.Ttl;
-        foreach (var answer in answers)
+        foreach (var refusal in answers.Where(answer => answer.PromisedFor is null))
         {
-            if (answer.PromisedFor is null)
-            {
-                EffectsLog.ConsentRefused(logger, answer.Name, answer.Detail);
-            }
-
-            promisedFor =
-                answer.PromisedFor < promisedFor ? answer.PromisedFor
-                : answer.PromisedFor is null ? null
-                : promisedFor;
+            EffectsLog.ConsentRefused(logger, refusal.Name, refusal.Detail);
         }
+
+        // The shortest promise applies, up to ttl, and only if every member gave one.
+        var allPromised = answers.All(answer => answer.PromisedFor is not null);
+        var promisedFor = allPromised
+            ? answers.Select(answer => answer.PromisedFor).Append(v.Settings.Ttl).Min()
+            : null;
 
         var passed = answers
             .Where(answer => answer.Position.IsKnown)
             .Select(answer => KeyValuePair.Create(answer.Name.SlotName(), answer.Position));
-        node.Report(new SlotsPassed(ImmutableDictionary<string, Lsn>.Empty.SetItems(passed))); // two names can have one slot
+
+        // SetItems tolerates duplicates: two member names can map to the same slot name.
+        node.Report(new SlotsPassed(ImmutableDictionary<string, Lsn>.Empty.SetItems(passed)));
         node.Report(new ConsentHeard(v.At, promisedFor, Instant.Now(clock)));
     }
 

@@ -3,24 +3,25 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Runs at most one job on the loop's pump, shows it as a <see cref="JobView"/>, and reports its end once.</summary>
+/// <summary>
+/// Runs at most one job at a time on the event loop, exposes it as a <see cref="JobView"/> and reports its result.
+/// </summary>
 internal sealed class JobRunner(
     IPostgresServer postgres,
     IOperatorScripts scripts,
     ISettingsSource settings,
     ILeaseGuard guard,
-    Background background,
-    TimeProvider clock,
-    ILogger logger
+    LoopServices loop
 ) : IDisposable
 {
-    private readonly JobSteps _steps = new(postgres, new(postgres, scripts, settings), clock);
+    private const string OfStandbyCluster = "standby_cluster is set, so no server of this cluster may accept writes";
+    private const string WithoutGuard = "the lease guard is not running, has fired, or its deadline has passed";
+
+    private readonly JobSteps _steps = new(postgres, new BeforeStop(postgres, scripts, settings), loop.Clock);
     private CancellationTokenSource? _cancel;
     private TaskCompletionSource<bool>? _permit;
     private long _lastId;
@@ -28,25 +29,34 @@ internal sealed class JobRunner(
     /// <summary>The running job; null when none runs.</summary>
     public JobView? Current { get; private set; }
 
-    /// <summary>Raised on the pump when a phase, a permit or the end is to be looked at.</summary>
+    /// <summary>Raised on the loop thread when the job changes its phase, requests permission or ends.</summary>
     public event Action? Changed;
 
-    /// <summary>Raised on the pump when a job has ended, with the time that it took, before <see cref="Changed"/>.</summary>
+    /// <summary>
+    /// Raised on the loop thread when a job has ended, before <see cref="Changed"/>. The last argument is its duration.
+    /// </summary>
     public event Action<JobSpec, JobResult, TimeSpan>? Ended;
 
-    /// <summary>Raised on the pump immediately before a promotion is issued or a start as primary is begun.</summary>
+    /// <summary>Raised on the loop thread immediately before a promotion or a start as primary.</summary>
     public event Action<JobSpec>? AboutToBecomeWritable;
 
-    /// <summary>What the guard is to be told before anything becomes writable.</summary>
+    /// <summary>Returns the command that the lease guard must accept before the server becomes writable.</summary>
     public required Func<GuardOrder> Order { get; init; }
 
     public void Start(JobSpec spec)
     {
         Invariant.Check(Current is null, "one job at a time");
-        Current = new(++_lastId, spec, Instant.Now(clock), "", null, false);
-        _cancel = new();
-        EffectsLog.JobStarted(logger, spec.Label);
-        background.Run(RunAsync(spec, _cancel.Token));
+        Current = new JobView(
+            ++_lastId,
+            spec,
+            Instant.Now(loop.Clock),
+            Phase: "",
+            Permit: null,
+            CancelRequested: false
+        );
+        _cancel = new CancellationTokenSource();
+        EffectsLog.JobStarted(loop.Logger, spec.Label);
+        loop.Background.Run(RunAsync(spec, _cancel.Token));
     }
 
     public void Cancel(long id)
@@ -82,12 +92,12 @@ internal sealed class JobRunner(
         catch (Exception e) when (!spec.MakesWritable)
         {
             // A failed promotion or start as primary is not caught: the server may accept writes and must be fenced.
-            background.Faults.Report(spec.Label, e);
-            await Task.WhenAny(background.Faults.BackOffAsync(spec.Label, cancelled)); // ends early if cancelled
+            loop.Faults.Report(spec.Label, e);
+            await Task.WhenAny(loop.Faults.BackOffAsync(spec.Label, cancelled)); // ends early if canceled
             result = new JobResult.Failed(StepResult.InternalError.Detail);
         }
 
-        var took = Instant.Now(clock) - Current!.StartedAt; // set until the end of this method
+        var took = Instant.Now(loop.Clock) - Current!.StartedAt; // set until the end of this method
         Current = null;
         _cancel!.Dispose(); // set together with Current
         _cancel = null;
@@ -100,7 +110,7 @@ internal sealed class JobRunner(
 
     private async Task<JobResult> Perform(JobSpec spec, CancellationToken cancelled)
     {
-        // Here every server passes that is to be writable, and the settings are those of this moment.
+        // Every job that makes the server writable passes this check, which uses the latest settings.
         if (spec.MakesWritable && settings.Current.Standby is not null)
         {
             return spec is JobSpec.StartPrimary
@@ -110,35 +120,31 @@ internal sealed class JobRunner(
 
         switch (spec)
         {
-            case JobSpec.Bootstrap make:
-                return await _steps.FoundAsync(make, Phase, cancelled);
-            case JobSpec.BaseBackup copy:
-                return await _steps.BaseBackupAsync(copy, Phase, cancelled);
+            case JobSpec.Bootstrap bootstrap:
+                return await _steps.FoundAsync(bootstrap, Phase, cancelled);
+            case JobSpec.BaseBackup backup:
+                return await _steps.BaseBackupAsync(backup, Phase, cancelled);
             case JobSpec.StartPrimary start:
-                return !Arm(spec)
-                    ? NotStarted
-                    : await _steps.StartAsync(
-                        new(AsPrimary: true, null, start.Directory, start.CommitNames),
-                        start.NotAfter,
-                        start.Timeout,
-                        cancelled
-                    );
+                var primary = new StartPlan(AsPrimary: true, Follow: null, start.Directory, start.CommitNames);
+
+                // If the guard cannot be armed, nothing was attempted, so this does not count as a failed start.
+                return Arm(spec)
+                    ? await _steps.StartAsync(primary, start.NotAfter, start.Timeout, cancelled)
+                    : new JobResult.Started(StartOutcome.TooLate, WithoutGuard);
             case JobSpec.StartReplica start:
-                return await _steps.StartAsync(
-                    new(AsPrimary: false, start.Follow, start.Directory),
-                    Instant.Never,
-                    start.Timeout,
-                    cancelled
-                );
-            case JobSpec.PrePromote ask:
+                var replica = new StartPlan(AsPrimary: false, start.Follow, start.Directory);
+                return await _steps.StartAsync(replica, Instant.Never, start.Timeout, cancelled);
+            case JobSpec.PrePromote script:
                 Phase("pre_promote");
-                return JobSteps.Result(await scripts.RunAsync("pre_promote", ask.Command, ask.Limit, cancelled));
+                return JobSteps.Result(await scripts.RunAsync("pre_promote", script.Command, script.Limit, cancelled));
             case JobSpec.ReceiveRest receive:
-                return await new LastRecords(postgres, clock).ReceiveAsync(receive.Remote, cancelled);
+                return await new LastRecords(postgres, loop.Clock).ReceiveAsync(receive.Remote, cancelled);
             case JobSpec.CheckPromotion check:
-                return await new LastRecords(postgres, clock).ReceiveAsync(check.Source, cancelled);
+                return await new LastRecords(postgres, loop.Clock).ReceiveAsync(check.Source, cancelled);
             case JobSpec.Promote promote:
-                return !Arm(spec) ? Unguarded : await _steps.PromoteAsync(promote, Phase, cancelled);
+                return Arm(spec)
+                    ? await _steps.PromoteAsync(promote, Phase, cancelled)
+                    : new JobResult.Failed(WithoutGuard);
             case JobSpec.StopForHandOver stop:
                 return await _steps.StopForHandOverAsync(stop, Phase, StopTakesLong, cancelled);
             case JobSpec.StopForRestart stop:
@@ -147,41 +153,32 @@ internal sealed class JobRunner(
                 return await _steps.StopForDemotionAsync(Phase, cancelled);
             case JobSpec.Stop stop:
                 return await _steps.StopAsync(stop, Phase, cancelled);
-            case JobSpec.Compare compare:
-                return await _steps.CompareAsync(compare.Leader, cancelled);
+            case JobSpec.Compare check:
+                return await _steps.CompareAsync(check.Leader, cancelled);
             case JobSpec.Rewind rewind:
                 return await _steps.RewindAsync(rewind, () => AskPermit(PermitKind.RewindDataDirectory), cancelled);
             case JobSpec.CopySlots copy:
                 return await _steps.CopySlotsAsync(copy, Phase, cancelled);
             case JobSpec.Discard discard:
                 return discard.Leader is null || await AskPermit(PermitKind.DiscardDataDirectory)
-                    ? await _steps.DiscardAsync(
-                        discard,
-                        discard.SystemIdentifier.Length > 0 ? discard.SystemIdentifier : SystemIdentifier,
-                        cancelled
-                    )
-                    : new JobResult.Failed("not permitted: no other running primary of this cluster is known");
+                    ? await _steps.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancelled)
+                    : new JobResult.Failed(JobSteps.PermissionDenied);
             default:
                 throw new System.Diagnostics.UnreachableException();
         }
     }
 
-    private const string OfStandbyCluster = "standby_cluster is set: no server of this cluster may take writes";
-
-    private const string WithoutGuard = "no lease guard, or none with time left, watches over it";
-
-    private static JobResult Unguarded => new JobResult.Failed(WithoutGuard);
-
-    /// <summary>Nothing was tried, so nothing failed: what follows is decided anew.</summary>
-    private static JobResult NotStarted => new JobResult.Started(StartOutcome.TooLate, WithoutGuard);
-
-    /// <summary>The guard first, then the effect: whatever happens in between, somebody else knows the deadline.</summary>
+    /// <summary>
+    /// Arms the lease guard before the server becomes writable, so that the deadline holds even if the agent then
+    /// hangs.
+    /// </summary>
+    /// <returns>False if the server must not become writable.</returns>
     private bool Arm(JobSpec spec)
     {
         var order = Order();
         if (
             order is GuardOrder.Arm arm
-            && (arm.Deadline <= Instant.Now(clock) || guard.Latest.MissingSince is not null)
+            && (arm.Deadline <= Instant.Now(loop.Clock) || guard.Latest.MissingSince is not null)
         )
         {
             return false;
@@ -196,11 +193,14 @@ internal sealed class JobRunner(
         return true;
     }
 
-    private string SystemIdentifier => (postgres.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier ?? "";
+    private string GetExpectedSystemIdentifier(JobSpec.Discard discard) =>
+        discard.SystemIdentifier.Length > 0
+            ? discard.SystemIdentifier
+            : (postgres.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier ?? "";
 
     private Task<bool> AskPermit(PermitKind kind)
     {
-        _permit = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _permit = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         Current = Current! with { Permit = kind }; // a job is running
         Changed?.Invoke();
         return _permit.Task;
@@ -211,13 +211,13 @@ internal sealed class JobRunner(
         if (Current is { } job)
         {
             Current = job with { Phase = phase };
-            EffectsLog.JobPhase(logger, job.Label, phase);
+            EffectsLog.JobPhase(loop.Logger, job.Label, phase);
             Changed?.Invoke();
         }
     }
 
     private void StopTakesLong(TimeSpan took, string waitsFor) =>
-        EffectsLog.StopLingers(logger, (int)took.TotalSeconds, waitsFor);
+        EffectsLog.StopLingers(loop.Logger, (int)took.TotalSeconds, waitsFor);
 
     private void Report(JobSpec spec, JobResult result, TimeSpan took)
     {
@@ -229,11 +229,11 @@ internal sealed class JobRunner(
                 or JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) }
         )
         {
-            EffectsLog.JobFailed(logger, spec.Label, took, JobSteps.Describe(result));
+            EffectsLog.JobFailed(loop.Logger, spec.Label, took, JobSteps.Describe(result));
         }
         else
         {
-            EffectsLog.JobEnded(logger, spec.Label, took, JobSteps.Describe(result));
+            EffectsLog.JobEnded(loop.Logger, spec.Label, took, JobSteps.Describe(result));
         }
     }
 }

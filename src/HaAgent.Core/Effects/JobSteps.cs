@@ -4,10 +4,14 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>What each job does, step by step. Every step is safe to repeat; none decides anything.</summary>
+/// <summary>Implements the steps of each job. Every step is safe to repeat, and none makes a decision.</summary>
 internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, TimeProvider clock)
 {
-    /// <summary>A first checkpoint that took longer than this is followed by a second one: the stop then has little left to write.</summary>
+    public const string PermissionDenied = "not permitted: no other running primary of this cluster is known";
+
+    /// <summary>
+    /// If a checkpoint takes longer than this, a second one follows, so that the shutdown has little left to write.
+    /// </summary>
     private static readonly TimeSpan LongCheckpoint = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CheckpointLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan OrderlyStop = TimeSpan.FromSeconds(60);
@@ -19,17 +23,22 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
     private static readonly TimeSpan LongSave = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LastLook = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How long a server that is to start again may go on archiving and sending after its shutdown checkpoint.</summary>
+    /// <summary>
+    /// During a restart, how long the archiver and the WAL senders may run after the shutdown checkpoint.
+    /// </summary>
     private static readonly TimeSpan LastProcesses = TimeSpan.FromSeconds(5);
 
-    /// <summary>A busy host may take seconds to read them. Nobody else may be able to lead, so that is waited for.</summary>
+    /// <summary>
+    /// A busy host may take seconds to reload <c>synchronous_standby_names</c>. The step is retried, because there may
+    /// be no other candidate.
+    /// </summary>
     private const int TriesToSetNames = 3;
 
     private Instant Now => Instant.Now(clock);
 
     public async Task<JobResult> FoundAsync(JobSpec.Bootstrap make, Action<string> phase, CancellationToken cancelled)
     {
-        phase("making the data directory");
+        phase("creating the data directory");
         var made = await postgres.InitializeAsync(cancelled);
         if (!made.Done)
         {
@@ -38,7 +47,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
 
         phase("first start");
         var started = await postgres.StartAsync(
-            new(AsPrimary: true, null, CommitNames: make.CommitNames),
+            new StartPlan(AsPrimary: true, Follow: null, CommitNames: make.CommitNames),
             Instant.Never,
             FirstStart,
             cancelled
@@ -55,7 +64,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             return new JobResult.Failed(finished.Detail);
         }
 
-        // The others copy at once: a base backup begins with a checkpoint, which is spread over time unless there is nothing to write.
+        // Replicas take their base backups right away. Each begins with a spread checkpoint, which is quick only if
+        // there is nothing left to write.
         await postgres.CheckpointAsync(CheckpointLimit, cancelled);
         return new JobResult.Done();
     }
@@ -67,14 +77,14 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
     )
     {
         phase("copying");
-        var copied = await postgres.CloneAsync(new(copy.Source, copy.Plain, copy.SystemIdentifier), cancelled);
+        var copied = await postgres.CloneAsync(new CopyPlan(copy.Source, copy.Plain, copy.SystemIdentifier), cancelled);
         if (!copied.Done)
         {
             return new JobResult.Failed(copied.Detail);
         }
 
         phase("first start");
-        return await StartAsync(new(AsPrimary: false, copy.Source), Instant.Never, FirstStart, cancelled);
+        return await StartAsync(new StartPlan(AsPrimary: false, copy.Source), Instant.Never, FirstStart, cancelled);
     }
 
     public async Task<JobResult> StartAsync(
@@ -104,7 +114,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         {
             if (tries == TriesToSetNames || Now >= promote.NotAfter)
             {
-                return new JobResult.Failed(unset.Detail); // promoted now, it could tell clients of commits that no other node has
+                // Without the setting, the new primary could acknowledge commits that no standby has.
+                return new JobResult.Failed(unset.Detail);
             }
         }
 
@@ -114,7 +125,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             return new JobResult.Failed(issued.Detail);
         }
 
-        // From here on only the end of recovery, or the end of the server, ends the job: the effect cannot be taken back.
+        // A promotion cannot be undone. From here on, the job ends only when recovery ends or the server exits.
         phase("promotion issued");
         var (halted, stuckAt) = (false, Lsn.Unknown);
         while (
@@ -129,13 +140,15 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             {
                 return new JobResult.Failed(
                     halted
-                        ? "replay had halted for want of a larger limit, such as max_connections: PostgreSQL was ended, and its next start raises it"
-                        : "PostgreSQL ended during the promotion"
+                        ? "replay was paused because a parameter such as max_connections is too low. "
+                            + "PostgreSQL was stopped, and the next start raises the parameter"
+                        : "PostgreSQL exited during the promotion"
                 );
             }
 
-            // A pause that somebody asked for ends with the promotion. PostgreSQL's own halt does not, and nothing but its end ends it.
-            // One that was only asked for, or that goes on in name alone (PostgreSQL 13), shows by replay that moves.
+            // A promotion ends a pause that an operator requested, but not a pause caused by insufficient parameters.
+            // Only a shutdown ends that one. Replay can also be reported as paused while it continues (a pending
+            // request, or PostgreSQL 13), so check that the replay LSN has really stopped.
             var replayed = (await postgres.ProbeAsync(Now + ProbeLimit, CancellationToken.None)).Sql
                 is SqlReading.Answered { InRecovery: true, ReplayPaused: true } sql
                 ? sql.Replayed
@@ -143,7 +156,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             if (replayed.IsKnown && replayed == stuckAt)
             {
                 halted = true;
-                await EndAtOnceAsync(CancellationToken.None); // what came of it is seen with the next look
+                await EndAtOnceAsync(CancellationToken.None); // the next pass sees the result
             }
 
             stuckAt = replayed;
@@ -153,7 +166,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return new JobResult.Done();
     }
 
-    /// <param name="lingers">Called each 10 s of the stop: how long it has taken, and what it waits for.</param>
+    /// <summary>Stops the primary for a handover and returns its final WAL position.</summary>
+    /// <param name="lingers">
+    /// Called every 10 s during the shutdown, with the elapsed time and what the shutdown is waiting for.
+    /// </param>
     public async Task<JobResult> StopForHandOverAsync(
         JobSpec.StopForHandOver stop,
         Action<string> phase,
@@ -173,7 +189,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         cancelled.ThrowIfCancellationRequested();
         var streamed = Streaming(await postgres.ProbeAsync(Now + ProbeLimit, cancelled));
 
-        // Once the stop is signalled it is not taken back: what remains is to see how it ends.
+        // A shutdown cannot be undone, so the remaining waits ignore cancellation.
         phase("stopping");
         var begun = Now;
         var limit = stop.Limit is { } longest ? begun + longest : Instant.Never;
@@ -194,14 +210,15 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             if (await postgres.WaitForExitAsync(Now, CancellationToken.None))
             {
                 return new JobResult.Failed(
-                    "PostgreSQL ended, but not by a clean shutdown: it is not known what the replicas have received"
+                    "PostgreSQL exited without a clean shutdown, so it is unknown whether the replicas have all WAL"
                 );
             }
 
             lingers(Now - begun, await postgres.WhatKeepsAStopAsync(Now + ProbeLimit, CancellationToken.None));
 
-            // After a switchover that nobody confirms, this server starts again with all its rows. When the agent ends, the key goes to a replica
-            // whatever it lacks: then each replica may receive the rest for as long as PostgreSQL itself waits for it.
+            // Terminating WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts as
+            // primary. When the agent shuts down, the lock is released regardless, so the replicas get the full
+            // wal_sender_timeout to receive the rest.
             if (!stop.ForShutdown)
             {
                 await postgres.EndHungWalSendersAsync(CancellationToken.None);
@@ -216,11 +233,14 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         return await EndAtOnceAsync(CancellationToken.None) is JobResult.Failed failed
             ? failed
             : new JobResult.Failed(
-                $"PostgreSQL did not shut down within primary_stop_timeout ({stop.Limit}) and was ended at once"
+                $"PostgreSQL did not stop within primary_stop_timeout ({stop.Limit}) and was shut down in immediate mode"
             );
     }
 
-    /// <param name="lingers">Called each 10 s of the stop: how long it has taken, and what it waits for.</param>
+    /// <summary>Stops the server for a restart.</summary>
+    /// <param name="lingers">
+    /// Called every 10 s during the shutdown, with the elapsed time and what the shutdown is waiting for.
+    /// </param>
     public async Task<JobResult> StopForRestartAsync(
         JobSpec.StopForRestart stop,
         Action<string> phase,
@@ -237,7 +257,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         await beforeStop.RunAsync(phase, cancelled);
         cancelled.ThrowIfCancellationRequested();
 
-        // Once the stop is signalled it is not taken back: what remains is to see how it ends.
+        // A shutdown cannot be undone, so the remaining waits ignore cancellation.
         phase("stopping");
         var begun = Now;
         var limit = stop.Limit is { } longest ? begun + longest : Instant.Never;
@@ -264,7 +284,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             await postgres.EndHungWalSendersAsync(CancellationToken.None);
         }
 
-        // Everything is on disk. What was not archived or sent yet comes after the start, and clients wait for that.
+        // The shutdown checkpoint is on disk. Clients are waiting, so archiving and streaming can resume after the
+        // start.
         return await postgres.WaitForExitAsync(Now + LastProcesses, CancellationToken.None)
             ? new JobResult.Done()
             : await EndAtOnceAsync(CancellationToken.None);
@@ -283,7 +304,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             : await EndAtOnceAsync(CancellationToken.None);
     }
 
-    /// <summary>An orderly stop; what does not end orderly is ended anyhow.</summary>
+    /// <summary>Stops the server with a fast shutdown, and escalates if that does not finish.</summary>
     public async Task<JobResult> StopAsync(JobSpec.Stop stop, Action<string> phase, CancellationToken cancelled)
     {
         if (stop.IsDown)
@@ -305,9 +326,12 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
     }
 
     /// <summary>
-    /// An archiver may work off a backlog for hours, and what it does not get to is missing in the archive. So there is no limit as long as
-    /// something changes; a command that hangs changes nothing.
+    /// Waits for the postmaster to exit for as long as the shutdown makes progress. The archiver may need hours for its
+    /// backlog, and interrupting it would leave a gap in the archive.
     /// </summary>
+    /// <returns>
+    /// False if there was no progress for a minute, for example because <c>archive_command</c> hangs.
+    /// </returns>
     private async Task<bool> EndsByItselfAsync(CancellationToken cancelled)
     {
         var (waitsFor, since) = ("", Now);
@@ -341,15 +365,17 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             }
             catch (OperationCanceledException) when (cancelled.IsCancellationRequested)
             {
-                // Keep the result: it bars this node from the election for which the job was cancelled.
+                // Keep the result: it excludes this node from the election that caused the cancellation.
             }
         }
 
         return new JobResult.Compared(facts);
     }
 
+    /// <summary>Runs crash recovery if necessary, and then pg_rewind.</summary>
     /// <param name="mayBegin">
-    /// Asked when nothing is left to do but to copy: who led when a recovery of hours began may not lead any more (S5).
+    /// Requests permission just before pg_rewind runs. Crash recovery can take hours, and the leader may have changed
+    /// since the job began (S5 in docs/invariants.md).
     /// </param>
     public async Task<JobResult> RewindAsync(
         JobSpec.Rewind rewind,
@@ -364,7 +390,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
 
         if (!await mayBegin())
         {
-            return new JobResult.Failed("not permitted: no other running primary of this cluster is known");
+            return new JobResult.Failed(PermissionDenied);
         }
 
         var result = await postgres.RewindAsync(rewind.Leader, cancelled);
@@ -384,7 +410,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             : stopped;
     }
 
-    /// <summary>Removes what was a copy of the cluster, after the leader itself has said that it has another (S5).</summary>
+    /// <summary>
+    /// Discards the data directory, after verifying that the leader is a running primary of the same cluster (S5 in
+    /// docs/invariants.md).
+    /// </summary>
     public async Task<JobResult> DiscardAsync(
         JobSpec.Discard discard,
         string systemIdentifier,
@@ -402,14 +431,15 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
                     return Result(saved);
                 }
 
-                // The leader may have failed during a long copy.
+                // The leader may have failed while the WAL was being saved.
                 facts = saved.Took > LongSave ? await postgres.CompareAsync(leader, cancelled) : facts;
             }
 
             if (!IsPrimaryOf(facts, systemIdentifier))
             {
                 return new JobResult.Failed(
-                    $"{leader.Name} did not answer as the running primary of this cluster: nothing is removed ({facts.Unknown})"
+                    $"the data directory is kept, because {leader.Name} did not respond as the running primary "
+                        + $"of this cluster ({facts.Unknown})"
                 );
             }
         }
@@ -443,14 +473,14 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
         result switch
         {
             JobResult.Done => "done",
-            JobResult.Cancelled => "cancelled",
+            JobResult.Cancelled => "canceled",
             JobResult.Failed failed => failed.Detail,
             JobResult.Started { Outcome: StartOutcome.Running } => "running",
             JobResult.Started { Outcome: StartOutcome.StillStarting } => "still starting",
             JobResult.Started { Outcome: StartOutcome.TooLate } started => $"not started: {started.Detail}",
             JobResult.Started started => started.Detail,
             JobResult.Down down =>
-                $"shut down cleanly at {down.Facts.FinalPosition}; streaming until then: {string.Join(", ", down.Streamed)}",
+                $"shut down cleanly at {down.Facts.FinalPosition}; streaming standbys: {string.Join(", ", down.Streamed)}",
             JobResult.Compared { Facts.Unknown.Length: > 0 } compared => $"not known: {compared.Facts.Unknown}",
             JobResult.Compared compared =>
                 $"local {compared.Facts.Local}, leader on timeline {compared.Facts.LeaderTimeline}",

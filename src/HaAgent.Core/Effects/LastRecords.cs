@@ -3,7 +3,7 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Waits until the local standby has all WAL of another cluster, which had the primary until a moment ago.</summary>
+/// <summary>Waits until a standby leader has received all WAL of its source cluster, before it is promoted.</summary>
 internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -11,7 +11,10 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(1);
 
-    /// <returns>Done only if no commit of the source can be missing. Otherwise failed, with what is known.</returns>
+    /// <summary>Receives the remaining WAL.</summary>
+    /// <returns>
+    /// Success only if no commit of the source can be missing; otherwise a failure that describes the risk.
+    /// </returns>
     public async Task<JobResult> ReceiveAsync(Upstream source, CancellationToken cancelled)
     {
         var deadline = Instant.Now(clock) + Patience;
@@ -40,7 +43,9 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
             : new JobResult.Done();
     }
 
-    /// <summary>A server that gave no answer may be restarting as a standby.</summary>
+    /// <summary>
+    /// Whether another survey may give a better result. A host that did not respond may be restarting as a standby.
+    /// </summary>
     private static bool MayClearUp(SourceSurvey survey)
     {
         if (IsWritable(survey) || SourceLoss.Describe(survey) is null)
@@ -55,7 +60,8 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
     private static bool IsWritable(SourceSurvey survey) =>
         SourceLoss.First(survey, SourceHostState.Primary) is not null;
 
-    /// <returns>The position received. It is before <paramref name="goal"/> if the transfer stalled for 10 s.</returns>
+    /// <summary>Waits until the local server has received WAL up to <paramref name="goal"/>.</summary>
+    /// <returns>The received LSN, which is before the goal if the transfer stalled for 10 s.</returns>
     private async Task<Lsn> CatchUpAsync(Upstream source, Lsn goal, CancellationToken cancelled)
     {
         var (received, receivedAt) = (Lsn.Unknown, Instant.Now(clock));
@@ -76,7 +82,7 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
                 return received;
             }
 
-            // PostgreSQL connects again only when it has replayed what it has. So replay is progress too.
+            // PostgreSQL reconnects only after it has replayed its local WAL, so replay counts as progress too.
             if (now - receivedAt >= Patience && now - replayedAt >= Patience)
             {
                 return received;
@@ -91,10 +97,13 @@ internal sealed class LastRecords(IPostgresServer postgres, TimeProvider clock)
         }
     }
 
-    /// <summary>The settings of the standby cluster may be in the way now: they ask for a writable host and for a slot on it, or they delay the replay.</summary>
+    /// <summary>
+    /// Points the standby at one host, without a slot. The normal settings may block the transfer, because they require
+    /// a writable host or a slot, or delay replay.
+    /// </summary>
     private async Task<bool> RedirectAsync(Upstream source, CancellationToken cancelled)
     {
         var withoutSlot = source with { Remote = source.Remote is { } remote ? remote with { Slot = null } : null };
-        return (await postgres.ApplyAsync(new(IsPrimary: false, withoutSlot, Force: true), cancelled)).Done;
+        return (await postgres.ApplyAsync(new ApplyPlan(IsPrimary: false, withoutSlot, Force: true), cancelled)).Done;
     }
 }

@@ -3,25 +3,27 @@ using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Answers operators: admission and refusal by the core's word, the end of a hand-over by what the store shows.</summary>
+/// <summary>
+/// Executes or rejects operator requests as the rules decide, and responds when each request has finished.
+/// </summary>
 internal sealed class RequestEffects(
     IDcs dcs,
     ISettingsSource settings,
     Mailbox mailbox,
     FailsafeEffects failsafe,
     JobRunner jobs,
-    LiveNode node,
-    Background background
+    LoopServices loop
 )
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);
 
-    /// <summary>The requests that are written to the DCS, each with the leader at the time of its admission.</summary>
+    /// <summary>
+    /// The requests that were written to <c>/failover</c>, each with the leader at the time of its admission.
+    /// </summary>
     private readonly Dictionary<Ticket, NodeName> _written = [];
 
     public void Admit(NodeView v, long id)
@@ -29,13 +31,13 @@ internal sealed class RequestEffects(
         // A client that has withdrawn its request expects that nothing is done.
         if (Find(id) is { } ticket && ticket.Admit())
         {
-            background.Run(ticket.FailOnExceptionAsync(background.Faults, () => PerformAsync(v, ticket)));
+            loop.Background.Run(ticket.FailOnExceptionAsync(loop.Faults, () => PerformAsync(v, ticket)));
         }
     }
 
     public void Refuse(Decision.Refuse refuse) => Find(refuse.RequestId)?.Refuse(refuse.Code, refuse.Text);
 
-    /// <summary>Answers the request that a job was started for.</summary>
+    /// <summary>Responds to the request that started the job, if any.</summary>
     public void OnJobEnded(JobSpec job, JobResult result)
     {
         if (job is JobSpec.CheckPromotion check)
@@ -45,7 +47,9 @@ internal sealed class RequestEffects(
         }
     }
 
-    /// <summary>Looks whether an admitted hand-over has come to its end; called with each new picture.</summary>
+    /// <summary>
+    /// Responds to restarts, switchovers and failovers that have finished. Called with each new view.
+    /// </summary>
     public void Follow(NodeView v)
     {
         FollowRestart(v);
@@ -58,9 +62,9 @@ internal sealed class RequestEffects(
             }
             else if (v.At - ticket.AskedAt > Longest)
             {
-                // The client has timed out, and the request must not keep its place in the mailbox.
+                // The client has timed out by now, so free the request's place in the queue.
                 _written.Remove(ticket);
-                ticket.Finish(503, "status unknown: nothing was heard of it for too long");
+                ticket.Finish(503, "status unknown: the request did not finish in time");
             }
         }
     }
@@ -81,18 +85,20 @@ internal sealed class RequestEffects(
                 await WriteAsync(v, ticket, switchover.Leader, switchover.Candidate, switchover.AllowSlotLoss);
                 break;
             case OperatorRequest.Restart restart:
-                node.Apply(new OperationBegan(Restart.Of(v, ticket.Id, restart.Timeout)));
+                loop.Node.Apply(new OperationBegan(Restart.Of(v, ticket.Id, restart.Timeout)));
                 break;
             case OperatorRequest.ScheduleRestart schedule:
-                node.Apply(new RestartScheduled(schedule.Plan with { PostmasterStart = v.Sql()?.PostmasterStartTime }));
+                loop.Node.Apply(
+                    new RestartScheduled(schedule.Plan with { PostmasterStart = v.Sql()?.PostmasterStartTime })
+                );
                 ticket.Finish(202, "Restart scheduled");
                 break;
             case OperatorRequest.CancelRestart:
-                node.Apply(new RestartScheduled(Plan: null));
+                loop.Node.Apply(new RestartScheduled(Plan: null));
                 ticket.Finish(200, "scheduled restart deleted");
                 break;
             case OperatorRequest.Reinitialize reinit:
-                node.Apply(new OperationBegan(new Reinitialization(reinit.FromLeader)));
+                loop.Node.Apply(new OperationBegan(new Reinitialization(reinit.FromLeader)));
                 ticket.Finish(200, "reinitialize started");
                 break;
             case OperatorRequest.CheckPromotion:
@@ -107,7 +113,9 @@ internal sealed class RequestEffects(
         }
     }
 
-    /// <summary>A restart ends when it ends: however long the stop took.</summary>
+    /// <summary>
+    /// Responds to finished restarts. A restart has no timeout, because a shutdown can take arbitrarily long.
+    /// </summary>
     private void FollowRestart(NodeView v)
     {
         foreach (var ticket in mailbox.Open())
@@ -138,7 +146,10 @@ internal sealed class RequestEffects(
 
     private async Task WriteAsync(NodeView v, Ticket ticket, NodeName leader, NodeName candidate, bool allowSlotLoss)
     {
-        var outcome = await PutAsync(v, FailoverRecordWriter.Write(leader, candidate, null, allowSlotLoss));
+        var outcome = await PutAsync(
+            v,
+            FailoverRecordWriter.Write(leader, candidate, scheduledAt: null, allowSlotLoss)
+        );
         if (outcome == WriteOutcome.Written)
         {
             _written[ticket] = v.Cluster?.LeaderName ?? NodeName.Nobody;
@@ -148,10 +159,13 @@ internal sealed class RequestEffects(
             ticket.Finish(503, WhyNot(outcome));
         }
 
-        node.Wake();
+        loop.Node.Wake();
     }
 
-    /// <summary>Over what was there when it was admitted: another member may have admitted another request at the same moment.</summary>
+    /// <summary>
+    /// Writes <c>/failover</c> if it is unchanged since the admission. Another member may have admitted a request at
+    /// the same time.
+    /// </summary>
     private Task<WriteOutcome> PutAsync(NodeView v, string value) =>
         dcs.WriteAsync(
             DcsRecord.Failover,
@@ -161,11 +175,13 @@ internal sealed class RequestEffects(
             CancellationToken.None
         );
 
-    /// <summary>What was not confirmed may be in the store, and is carried out then.</summary>
+    /// <summary>
+    /// Describes a failed write. An unconfirmed write may have succeeded, in which case the request is executed.
+    /// </summary>
     private static string WhyNot(WriteOutcome outcome) =>
         outcome == WriteOutcome.Refused
             ? "another switchover or failover already in progress"
-            : "The configuration store did not confirm the request, which may be carried out all the same: look at GET /cluster before repeating it";
+            : "The DCS did not confirm the request, but it may still be executed. Check GET /cluster before retrying";
 
     private Ticket? Find(long id) => Array.Find(mailbox.Open(), ticket => ticket.Id == id);
 }

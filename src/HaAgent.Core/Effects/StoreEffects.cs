@@ -4,37 +4,33 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Upkeep;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Decisions that ask something of the store. None is awaited by the turn: the answer is an event, and wakes the loop.</summary>
-internal sealed class StoreEffects(
-    IDcs dcs,
-    HistoryKeeper history,
-    LiveNode node,
-    Background background,
-    StallMeter stall,
-    Func<bool> arm,
-    TimeProvider clock,
-    ILogger logger
-)
+/// <summary>
+/// Executes the decisions that send a request to the DCS. The loop does not await a request: its result arrives as an
+/// event that wakes the loop.
+/// </summary>
+internal sealed class StoreEffects(IDcs dcs, HistoryKeeper history, StallMeter stall, Func<bool> arm, LoopServices loop)
 {
-    /// <summary>A race is decided by answers that are true for moments: what could not be sent by then is decided anew.</summary>
+    /// <summary>
+    /// An election rests on positions that age quickly. If the request is not sent within this time, the election is
+    /// repeated.
+    /// </summary>
     private static readonly TimeSpan LongestRace = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan RecordPause = TimeSpan.FromMilliseconds(500);
 
-    private Instant Now => Instant.Now(clock);
+    private Instant Now => Instant.Now(loop.Clock);
 
     public void Renew(NodeView v, bool mayCreate)
     {
         var sent = Now;
         stall.Sent(v.State.Leadership.RenewAt, sent, v.State.Leadership.Authority);
 
-        // Under pause nothing is fenced: a lease that is over there must not leave every later renewal without time to be asked.
+        // Use the view's authority, which has no deadline during a pause. An expired lease would leave no time for any
+        // renewal.
         var limit =
             v.MayBeWritable() && v.State.Leadership.Authority is not NodeAuthority.None
                 ? Instant.Min(Budget(v), v.Authority.FenceAt)
@@ -47,7 +43,7 @@ internal sealed class StoreEffects(
             v,
             StoreRequest.Acquiring,
             stop => dcs.AcquireAsync(Instant.Min(Budget(v), v.At + LongestRace), stop),
-            request => AfterAcquire(v, request)
+            result => AfterAcquire(v, result)
         );
 
     public void Reclaim(NodeView v, DcsVersion over)
@@ -57,14 +53,15 @@ internal sealed class StoreEffects(
     }
 
     /// <summary>
-    /// With the first leader key others may copy this primary and lead after it, whether or not its answer comes: so the bootstrap's right
-    /// gets an end, and the guard is told, before the request leaves. From there on it is a primary like one that was found running.
+    /// Writes the first leader key after a bootstrap. Once the key exists, other members can copy this primary and
+    /// succeed it, even if the response is lost. Write authority therefore gets a deadline, and the lease guard is
+    /// armed, before the request is sent.
     /// </summary>
     public void Take(NodeView v)
     {
         var ttl =
             v.State.Leadership.StoreTiming is { } timing && timing.Ttl < v.Settings.Ttl ? timing.Ttl : v.Settings.Ttl;
-        node.Apply(new FirstKeyAsked(LeaseTimes.From(Now, ttl).GuardAt));
+        loop.Node.Apply(new FirstKeyAsked(LeaseTimes.From(Now, ttl).GuardAt));
         if (arm())
         {
             Ask(v, StoreRequest.Taking, stop => dcs.TakeAsync(Budget(v), stop));
@@ -73,9 +70,10 @@ internal sealed class StoreEffects(
 
     public void Release(NodeView v, Decision.ReleaseLease release)
     {
-        // Before the request leaves: its effect may be there without an answer, and another leads (S1).
-        node.Apply(new KeyBeingReleased());
-        background.Run(ReleaseAsync(v, release));
+        // Revoke write authority first. The release may succeed without a response, and another member may then become
+        // leader.
+        loop.Node.Apply(new KeyBeingReleased());
+        loop.Background.Run(ReleaseAsync(v, release));
     }
 
     public void CreateInitialize(NodeView v) => Record("initialize", async () =>
@@ -83,8 +81,8 @@ internal sealed class StoreEffects(
             var outcome = await dcs.CreateAsync(DcsRecord.Initialize, "", Budget(v), CancellationToken.None);
             if (outcome == WriteOutcome.Written)
             {
-                node.Apply(new BootstrapClaimed());
-                node.Apply(new OperationBegan(new Bootstrap()));
+                loop.Node.Apply(new BootstrapClaimed());
+                loop.Node.Apply(new OperationBegan(new Bootstrap()));
             }
 
             return outcome;
@@ -93,11 +91,19 @@ internal sealed class StoreEffects(
     public void WriteInitialize(NodeView v, Decision.WriteInitialize write) =>
         Record("initialize", () =>
             write.KeyExists
-                ? dcs.WriteAsync(DcsRecord.Initialize, write.SystemIdentifier, null, Budget(v), CancellationToken.None)
+                ? dcs.WriteAsync(
+                    DcsRecord.Initialize,
+                    write.SystemIdentifier,
+                    expected: null,
+                    Budget(v),
+                    CancellationToken.None
+                )
                 : dcs.CreateAsync(DcsRecord.Initialize, write.SystemIdentifier, Budget(v), CancellationToken.None)
         );
 
-    /// <summary>Only the claim that was seen: after a lost reply there may be another node's.</summary>
+    /// <summary>
+    /// Deletes only the version that this node has seen. After a lost response, the key may belong to another node.
+    /// </summary>
     public void DeleteInitialize(NodeView v) =>
         Record("initialize", () =>
             dcs.DeleteAsync(DcsRecord.Initialize, v.Cluster?.InitializeVersion, Budget(v), CancellationToken.None)
@@ -110,34 +116,36 @@ internal sealed class StoreEffects(
 
     public void ClearFailover(NodeView v, Decision.ClearFailover clear)
     {
-        var value = FailoverRecordWriter.Write(NodeName.Nobody, NodeName.Nobody, null);
+        var value = FailoverRecordWriter.Write(NodeName.Nobody, NodeName.Nobody, scheduledAt: null);
         Record("failover", () =>
             dcs.WriteAsync(DcsRecord.Failover, value, clear.Version, Budget(v), CancellationToken.None)
         );
     }
 
-    /// <summary>Over the version that was seen: a number that another has reserved meanwhile is not reserved again.</summary>
+    /// <summary>
+    /// Reserves a timeline ID with a compare-and-set, so that two members cannot reserve the same ID.
+    /// </summary>
     public void ReserveTimeline(NodeView v, Timeline next)
     {
-        var seen = v.Cluster!.Timelines; // who holds the key has seen it
+        var seen = v.Cluster!.Timelines; // the lock holder has a snapshot
         Record("timelines", async () =>
         {
             var limit = Instant.Min(Budget(v), v.State.Leadership.Authority.FenceAt);
             var value = TimelineNumbersWriter.Write(seen with { Highest = next });
             var outcome = await dcs.WriteAsync(DcsRecord.Timelines, value, seen.Version, limit, CancellationToken.None);
-            node.Apply(new TimelineAnswered(next, outcome, v.Settings.LoopWait, v.At));
+            loop.Node.Apply(new TimelineAnswered(next, outcome, v.Settings.LoopWait, v.At));
             return outcome;
         });
     }
 
-    /// <summary>Over the version that was seen: a request that was changed or withdrawn meanwhile is not begun.</summary>
-    public void BeginScheduled(NodeView v) => NameCandidate(v, v.Cluster!.Failover.Candidate); // the decision is about it
+    /// <summary>Turns the scheduled request into an immediate one, unless it was changed or withdrawn.</summary>
+    public void BeginScheduled(NodeView v) => NameCandidate(v, v.Cluster!.Failover.Candidate);
 
     /// <summary>Rewrites the request as an immediate one for this candidate, unless it has changed meanwhile.</summary>
     public void NameCandidate(NodeView v, NodeName candidate)
     {
-        var request = v.Cluster!.Failover; // the decision is about it
-        var value = FailoverRecordWriter.Write(request.Leader, candidate, null, request.AllowSlotLoss);
+        var request = v.Cluster!.Failover; // the decision was based on this snapshot
+        var value = FailoverRecordWriter.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
         Record("failover", () =>
             dcs.WriteAsync(DcsRecord.Failover, value, request.Version, Budget(v), CancellationToken.None)
         );
@@ -152,8 +160,8 @@ internal sealed class StoreEffects(
         Func<LeaseAnswer, Task>? afterwards = null
     )
     {
-        node.Apply(new LeaseAsked(request));
-        background.Run(AskAsync(v, request, ask, afterwards));
+        loop.Node.Apply(new LeaseAsked(request));
+        loop.Background.Run(AskAsync(v, request, ask, afterwards));
     }
 
     private async Task<LeaseAnswer> RenewAsync(Instant sent, bool mayCreate, Instant limit, CancellationToken stop)
@@ -174,15 +182,18 @@ internal sealed class StoreEffects(
         var now = Now;
         Log(v, request, answer, now);
 
-        // A ladder that fences this very server is not called off: the renewed lease serves what comes after it.
-        node.Report(new LeaseAnswered(request, answer, v.Settings.Timing, now));
+        // A successful renewal does not cancel fencing that is in progress. The lease can be used afterward.
+        loop.Node.Report(new LeaseAnswered(request, answer, v.Settings.Timing, now));
         if (afterwards is not null)
         {
-            await background.Faults.RunAsync("the failover record", () => afterwards(answer));
+            await loop.Faults.RunAsync("the failover record", () => afterwards(answer));
         }
     }
 
-    /// <summary>The winner of a race clears the request that it fulfils; in pause it leaves its own name for the others to see.</summary>
+    /// <summary>
+    /// Clears the <c>/failover</c> request after this node has won the election. During a pause, a request that names
+    /// this node as candidate is kept without its leader, so that the other members can see it.
+    /// </summary>
     private async Task AfterAcquire(NodeView v, LeaseAnswer answer)
     {
         if (answer.Outcome != LeaseOutcome.Held || v.Cluster is not { Failover: { IsPresent: true } request })
@@ -192,12 +203,16 @@ internal sealed class StoreEffects(
 
         if (v.Settings.Pause && (!request.IsSwitchover || request.Leader == v.Self))
         {
-            return; // it says no more than that, or asks this very leader for something
+            return; // the request is already in that form, or is addressed to this leader
         }
 
-        // A switchover to somebody else is void with the leader that it named.
+        // A switchover to another candidate is obsolete, because the leader that it named is gone.
         var keep = v.Settings.Pause && request.Candidate == v.Self;
-        var value = FailoverRecordWriter.Write(NodeName.Nobody, keep ? request.Candidate : NodeName.Nobody, null);
+        var value = FailoverRecordWriter.Write(
+            NodeName.Nobody,
+            keep ? request.Candidate : NodeName.Nobody,
+            scheduledAt: null
+        );
         var outcome = await dcs.WriteAsync(
             DcsRecord.Failover,
             value,
@@ -222,25 +237,26 @@ internal sealed class StoreEffects(
             var status = StatusRecordWriter.WithOptime(v.Cluster?.Status.Raw, release.FinalPosition);
             LogRecord(
                 "status",
-                await dcs.WriteAsync(DcsRecord.Status, status, null, Budget(v), CancellationToken.None)
+                await dcs.WriteAsync(DcsRecord.Status, status, expected: null, Budget(v), CancellationToken.None)
             );
         }
     }
 
     private async Task ReleaseAsync(NodeView v, Decision.ReleaseLease release)
     {
-        await background.Faults.RunAsync("the leader's final records", () => WriteFinalRecordsAsync(v, release));
+        await loop.Faults.RunAsync("the leader's final records", () => WriteFinalRecordsAsync(v, release));
 
-        // From now: the record before it may have used up what there was, and who waits for the key is not to wait for its expiry.
+        // Use a new deadline, because the final records may have used up the old one. Without the release, the
+        // candidates would have to wait for the lease to expire.
         var outcome = await dcs.ReleaseAsync(Now + v.Settings.RetryTimeout, CancellationToken.None);
-        EffectsLog.LeaseReleased(logger, release.FinalPosition, outcome);
+        EffectsLog.LeaseReleased(loop.Logger, release.FinalPosition, outcome);
         if (outcome == WriteOutcome.Unknown)
         {
-            // The row that asked for it may hold again at once; a store that refuses is not helped by a storm.
-            await Task.Delay(RecordPause, clock);
+            // Back off, because the same rule may fire again immediately.
+            await Task.Delay(RecordPause, loop.Clock);
         }
 
-        node.Report(
+        loop.Node.Report(
             new KeyReleased(
                 IsKnown: outcome is WriteOutcome.Written or WriteOutcome.Refused,
                 release.HoldBack,
@@ -250,32 +266,32 @@ internal sealed class StoreEffects(
         );
     }
 
-    /// <summary>A compare-and-set that the next decision looks for in the picture.</summary>
+    /// <summary>Starts a write whose result the next decision depends on.</summary>
     private void Record(string record, Func<Task<WriteOutcome>> write)
     {
-        node.Apply(new LeaseAsked(StoreRequest.Recording));
-        background.Run(RecordAsync(record, write));
+        loop.Node.Apply(new LeaseAsked(StoreRequest.Recording));
+        loop.Background.Run(RecordAsync(record, write));
     }
 
     private async Task RecordAsync(string record, Func<Task<WriteOutcome>> write)
     {
         // Do not wait for the fault barrier's backoff here: the lease is not renewed while this write is pending.
-        var outcome = await background.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
+        var outcome = await loop.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
         LogRecord(record, outcome);
         if (outcome != WriteOutcome.Written)
         {
-            // The row that asked for it will hold again at once; a store that refuses is not helped by a storm.
-            await Task.Delay(RecordPause, clock);
+            // Back off, because the same rule will fire again immediately.
+            await Task.Delay(RecordPause, loop.Clock);
         }
 
-        node.Report(new RecordAnswered());
+        loop.Node.Report(new RecordAnswered());
     }
 
     private void LogRecord(string record, WriteOutcome outcome)
     {
         if (outcome != WriteOutcome.Written)
         {
-            EffectsLog.RecordNotWritten(logger, record, outcome);
+            EffectsLog.RecordNotWritten(loop.Logger, record, outcome);
         }
     }
 
@@ -287,13 +303,13 @@ internal sealed class StoreEffects(
                 when request != StoreRequest.Renewing
                     || v.State.Leadership.Authority is not NodeAuthority.Lease
                     || v.State.Leadership.IsUnanswered:
-                EffectsLog.LeaseHeld(logger, answer.GuaranteedFor, now - answer.SentAt);
+                EffectsLog.LeaseHeld(loop.Logger, answer.GuaranteedFor, now - answer.SentAt);
                 break;
             case LeaseOutcome.NotHeld:
-                EffectsLog.LeaseNotHeld(logger, answer.Detail);
+                EffectsLog.LeaseNotHeld(loop.Logger, answer.Detail);
                 break;
             case LeaseOutcome.Unknown:
-                EffectsLog.LeaseUnknown(logger, answer.Detail);
+                EffectsLog.LeaseUnknown(loop.Logger, answer.Detail);
                 break;
         }
     }

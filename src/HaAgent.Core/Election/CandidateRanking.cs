@@ -2,7 +2,9 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Election;
 
-/// <summary>May this node race for the key, judged by what its peers say of themselves? Pure.</summary>
+/// <summary>
+/// Compares this node with the other members to decide whether it may try to acquire the leader lock.
+/// </summary>
 internal static class CandidateRanking
 {
     public enum Verdict
@@ -14,35 +16,41 @@ internal static class CandidateRanking
         AnotherHasPriority,
     }
 
-    /// <summary>Whether the own replay is paused: what was received meanwhile would have to be replayed before a promotion ends.</summary>
+    /// <summary>
+    /// Whether WAL replay is paused on this node. A paused node needs longer to promote, because it must first replay
+    /// the WAL that it has received.
+    /// </summary>
     public enum Replay
     {
         GoesOn,
 
-        /// <summary>Who is as far and replays comes first.</summary>
+        /// <summary>Replay is paused. A member at the same LSN whose replay is running takes precedence.</summary>
         Paused,
 
-        /// <summary>It had the time to take the key, and did not: the pause counts for nothing.</summary>
+        /// <summary>
+        /// Replay is paused, but the other members had time to acquire the lock and did not. The pause is ignored.
+        /// </summary>
         PausedAndWaitedFor,
     }
 
     public readonly record struct Outcome(Verdict Verdict, NodeName Node, Lsn Theirs);
 
-    /// <param name="mine">The own position, measured in this race.</param>
-    /// <param name="replay">The own one.</param>
-    /// <param name="priority">The own <c>failover_priority</c>.</param>
-    /// <param name="formerLeader">Not yielded to for its priority: it is the one that failed.</param>
-    /// <remarks>
-    /// Who cannot be reached, may not lead or has no position blocks nobody here; who is alive and cannot be asked is waited for by a
-    /// rule of its own.
-    /// </remarks>
+    /// <summary>Finds the first member to which this node must yield, if any.</summary>
+    /// <param name="mine">This node's WAL position, measured during this election.</param>
+    /// <param name="replay">This node's replay state.</param>
+    /// <param name="priority">This node's <c>failover_priority</c>.</param>
+    /// <param name="formerLeader">The leader that failed. Its priority is ignored.</param>
     /// <param name="clusterTimeline">
-    /// Known only when <c>check_timeline</c> asks for the comparison: who is behind it may not lead, however far it is.
+    /// Known only if <c>check_timeline</c> is on. Members on an older timeline are then ignored.
     /// </param>
     /// <param name="hasLeft">
-    /// Whether a position is on a branch that the cluster has left. It says nothing then of how much of the cluster's history is there, and
-    /// yields to any that does.
+    /// Tests whether a member's position is on an abandoned branch. Such a position ranks below any position in the
+    /// cluster's history, whatever its LSN.
     /// </param>
+    /// <remarks>
+    /// Members that are unreachable, ineligible or without a position are ignored. A separate rule waits for members
+    /// that are alive but cannot be queried.
+    /// </remarks>
     public static Outcome Judge(
         NodeName self,
         WalPosition mine,
@@ -64,7 +72,7 @@ internal static class CandidateRanking
 
             if (!peer.InRecovery)
             {
-                return new(Verdict.AnotherIsAlive, reading.Name, peer.Position);
+                return new Outcome(Verdict.AnotherIsAlive, reading.Name, peer.Position);
             }
 
             if (peer.Tags.NoFailover || peer.WatchdogFailed)
@@ -83,9 +91,10 @@ internal static class CandidateRanking
                 continue;
             }
 
-            if (peer.Position > mine.Lsn || (haveLeft && !itHasLeft && peer.Position.IsKnown && peer.Timeline.IsKnown))
+            var isOnBetterBranch = haveLeft && !itHasLeft && peer.Position.IsKnown && peer.Timeline.IsKnown;
+            if (peer.Position > mine.Lsn || isOnBetterBranch)
             {
-                return new(Verdict.AnotherIsAhead, reading.Name, peer.Position);
+                return new Outcome(Verdict.AnotherIsAhead, reading.Name, peer.Position);
             }
 
             if (!peer.Position.IsKnown || peer.Position != mine.Lsn || reading.Name == formerLeader)
@@ -95,21 +104,24 @@ internal static class CandidateRanking
 
             if (replay == Replay.Paused && !peer.ReplayPaused)
             {
-                return new(Verdict.AnotherReplays, reading.Name, peer.Position);
+                return new Outcome(Verdict.AnotherReplays, reading.Name, peer.Position);
             }
 
             if (peer.Tags.FailoverPriority > priority && (!peer.ReplayPaused || replay != Replay.GoesOn))
             {
-                return new(Verdict.AnotherHasPriority, reading.Name, peer.Position);
+                return new Outcome(Verdict.AnotherHasPriority, reading.Name, peer.Position);
             }
         }
 
-        return new(Verdict.Healthiest, NodeName.Nobody, Lsn.Unknown);
+        return new Outcome(Verdict.Healthiest, NodeName.Nobody, Lsn.Unknown);
     }
 
-    /// <summary>Could this peer take over, by its own answer? With a target only if it has everything up to there.</summary>
-    /// <param name="target">The final position; unknown: judge by <paramref name="optime"/> and <paramref name="maximumLag"/>.</param>
-    /// <param name="clusterTimeline">Known only when <c>check_timeline</c> asks for the comparison.</param>
+    /// <summary>Whether a member's response shows that it can become leader.</summary>
+    /// <param name="target">
+    /// The old primary's final LSN, which the member must have reached. If it is unknown, the member's lag behind
+    /// <paramref name="optime"/> must not exceed <paramref name="maximumLag"/>.
+    /// </param>
+    /// <param name="clusterTimeline">Known only if <c>check_timeline</c> is on.</param>
     public static bool CanTakeOver(
         PeerReading? reading,
         Lsn target,

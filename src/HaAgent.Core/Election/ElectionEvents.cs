@@ -2,11 +2,11 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Election;
 
-/// <summary>The other members are being asked where they stand.</summary>
+/// <summary>A poll of the other members' WAL positions has started.</summary>
 public sealed record PeersAsked(Instant At) : NodeEvent;
 
-/// <summary>One of them has answered, or could not be asked.</summary>
+/// <summary>One member has responded to the poll, or the request to it has failed.</summary>
 public sealed record PeerAnswered(PeerReading Reading) : NodeEvent;
 
-/// <summary>All of them have.</summary>
+/// <summary>The poll has ended for all members.</summary>
 public sealed record PeersHeard : NodeEvent;

@@ -3,18 +3,24 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Election;
 
-/// <summary>The other members' REST APIs.</summary>
+/// <summary>
+/// A client for the REST APIs of the other members. Network errors are returned as readings, not thrown.
+/// </summary>
 public interface IPeers
 {
-    /// <summary>Asks all of them at once for their answers. Always one reading each, in the order given.</summary>
+    /// <summary>Sends <c>GET /patroni</c> to all given members in parallel.</summary>
+    /// <returns>One reading per member, in the given order.</returns>
     Task<ImmutableArray<PeerReading>> AskAsync(
         ImmutableArray<PeerAddress> peers,
         TimeSpan timeout,
         CancellationToken stop
     );
 
-    /// <summary>Asks all of them at once for the promise to lead nowhere for a while. Always one reading each, in the order given.</summary>
-    /// <param name="question">The body of <c>POST /failsafe</c>, JSON.</param>
+    /// <summary>
+    /// Sends <c>POST /failsafe</c> to all given members in parallel, requesting a failsafe promise from each.
+    /// </summary>
+    /// <param name="question">The request body, in JSON.</param>
+    /// <returns>One reading per member, in the given order.</returns>
     Task<ImmutableArray<ConsentReading>> AskConsentAsync(
         ImmutableArray<PeerAddress> peers,
         string question,
@@ -22,21 +28,27 @@ public interface IPeers
         CancellationToken stop
     );
 
-    /// <summary>Opens the connections that an election will need.</summary>
+    /// <summary>Opens connections in advance, so that an election does not have to wait for them.</summary>
     void WarmUp(ImmutableArray<PeerAddress> peers);
 }
 
-/// <summary>What one member answered to <c>POST /failsafe</c>.</summary>
-/// <param name="PromisedFor">For how long from the question it leads nowhere; null: it has not agreed, or has not answered.</param>
-/// <param name="Detail">For the operator: why not.</param>
+/// <summary>One member's response to <c>POST /failsafe</c>.</summary>
+/// <param name="PromisedFor">
+/// For how long after the request the member will not become leader; null if it refused or did not respond.
+/// </param>
+/// <param name="Detail">The reason for a missing promise, for the log.</param>
 public readonly record struct ConsentReading(NodeName Name, TimeSpan? PromisedFor, string Detail)
 {
-    /// <summary>A member of another kind promises its <c>ttl</c> and does not name it. None of them takes a shorter one.</summary>
+    /// <summary>
+    /// The assumed duration of a Patroni member's promise. Patroni promises for <c>ttl</c> without reporting the value,
+    /// and this is its minimum <c>ttl</c>.
+    /// </summary>
     public static readonly TimeSpan ShortestOfPeers = TimeSpan.FromSeconds(20);
 
-    /// <summary>Up to where it has received WAL; unknown: it does not say.</summary>
+    /// <summary>The LSN up to which the member has received WAL; unknown if it is not reported.</summary>
     public Lsn Position { get; init; }
 }
 
-/// <param name="ApiUrl">As published; used unchanged.</param>
+/// <summary>The address of a member's REST API.</summary>
+/// <param name="ApiUrl">The URL exactly as published in the member key.</param>
 public readonly record struct PeerAddress(NodeName Name, string ApiUrl);

@@ -3,14 +3,18 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Election;
 
-/// <summary>What one member answered to <c>GET /patroni</c>, the answer of elections.</summary>
+/// <summary>The result of polling one member with <c>GET /patroni</c>.</summary>
 public sealed record PeerReading(NodeName Name, Instant AskedAt, PeerAnswer Answer);
 
+/// <summary>A member's status, or the reason why it is unavailable.</summary>
 public abstract record PeerAnswer
 {
     private PeerAnswer() { }
 
-    /// <param name="Position">The furthest of received and replayed; for a primary its flush position.</param>
+    /// <summary>The member reported its status.</summary>
+    /// <param name="Position">
+    /// The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.
+    /// </param>
     public sealed record Answered(
         bool InRecovery,
         Lsn Position,
@@ -21,37 +25,46 @@ public abstract record PeerAnswer
         string Role
     ) : PeerAnswer
     {
-        /// <summary>It has received more than it shows, and would have to replay that before it could lead.</summary>
+        /// <summary>
+        /// Whether WAL replay is paused. The member must replay the WAL that it has received before it can be promoted.
+        /// </summary>
         public bool ReplayPaused { get; init; }
 
-        /// <summary>It has started and replays its own WAL: it has more than <paramref name="Position"/>. A Patroni never says so.</summary>
+        /// <summary>
+        /// Whether the member is still replaying the WAL that it had at startup, and so has more than
+        /// <see cref="Position"/>. Always false for Patroni.
+        /// </summary>
         public bool ReplaysOwnWal { get; init; }
 
-        /// <summary>It has received more than it has replayed. Its WAL may be of a newer timeline, then, than the one that it tells.</summary>
+        /// <summary>
+        /// Whether the member has WAL left to replay. That WAL may be on a newer timeline than the reported one.
+        /// </summary>
         public bool HasMoreToReplay { get; init; }
 
-        /// <summary>Its WAL receiver is connected and streaming.</summary>
+        /// <summary>Whether the member's WAL receiver is streaming.</summary>
         public bool IsStreaming { get; init; }
 
         /// <summary>The timeline of the last leader that the member knows of; null for Patroni.</summary>
         public Timeline? ClusterTimeline { get; init; }
     }
 
-    /// <summary>No usable answer. <paramref name="Why"/> tells a refusal (nobody listens there) from silence.</summary>
+    /// <summary>The member gave no usable response.</summary>
     public sealed record Unreachable(PeerSilence Why) : PeerAnswer;
 }
 
 public enum PeerSilence
 {
-    /// <summary>The host refused the connection: no agent listens there.</summary>
+    /// <summary>The connection was refused, so no agent is listening.</summary>
     Refused,
 
-    /// <summary>No answer in time: nothing is known (S6).</summary>
+    /// <summary>The request timed out. The member's state is unknown (S6 in docs/invariants.md).</summary>
     TimedOut,
 
-    /// <summary>It is alive, but the two do not come together under TLS: it may be ahead, and cannot say so.</summary>
+    /// <summary>
+    /// The TLS handshake failed. The member is alive and may be ahead, but cannot report its position.
+    /// </summary>
     TlsFailed,
 
-    /// <summary>It answered without a position: its PostgreSQL cannot be asked at present.</summary>
+    /// <summary>The agent responded without a WAL position, because it cannot query its PostgreSQL server.</summary>
     NoPosition,
 }

@@ -3,27 +3,26 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Election;
 
-/// <summary>What the other members have said of themselves since somebody last led.</summary>
+/// <summary>The results of polling the other members.</summary>
 public sealed record PeerSurvey
 {
-    /// <summary>The latest answer of each member that was asked.</summary>
+    /// <summary>The latest reading of each polled member.</summary>
     public ImmutableDictionary<NodeName, PeerReading> Answers { get; private init; } =
         ImmutableDictionary<NodeName, PeerReading>.Empty;
 
     /// <summary>
-    /// When, since somebody last led, a peer was first found alive and could not be asked; null: none was. How long such peers are waited for
-    /// counts from here.
+    /// When a member was first found alive but impossible to query since the cluster last had a leader; otherwise null.
+    /// The timeout for such members starts here.
     /// </summary>
     public Instant? UnheardSince { get; private init; }
 
-    /// <summary>A round of asking is under way since then.</summary>
+    /// <summary>When the current poll started; null if none is in progress.</summary>
     public Instant? AskingSince { get; private init; }
 
     internal PeerSurvey Asked(Instant at) => this with { AskingSince = at };
 
     internal PeerSurvey Ended() => this with { AskingSince = null };
 
-    /// <summary>What a peer said, or that it is alive and could not be asked.</summary>
     internal PeerSurvey Answered(PeerReading reading) =>
         this with
         {
@@ -32,7 +31,7 @@ public sealed record PeerSurvey
                 ?? (reading.Answer is PeerAnswer.Unreachable { Why: PeerSilence.TlsFailed } ? reading.AskedAt : null),
         };
 
-    /// <summary>What was said before does not count for what is to be decided now.</summary>
+    /// <summary>Discards all readings, because they are too old for the next decision.</summary>
     internal PeerSurvey Anew() => this with { Answers = ImmutableDictionary<NodeName, PeerReading>.Empty };
 
     internal PeerSurvey SomebodyLeads() => this with { UnheardSince = null };

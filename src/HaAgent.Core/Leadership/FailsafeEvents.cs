@@ -3,24 +3,28 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The members are being asked whether this node may go on without the store.</summary>
+/// <summary>
+/// The leader has sent <c>POST /failsafe</c> to the members, asking to stay primary during a DCS outage.
+/// </summary>
 public sealed record ConsentAsked(Instant At) : NodeEvent;
 
-/// <summary>All of them have answered, or have had the time to.</summary>
-/// <param name="SentAt">When they were asked, taken before the first question left.</param>
-/// <param name="PromisedFor">The shortest promise; null: at least one member has not agreed.</param>
+/// <summary>All members have responded to the failsafe request or timed out.</summary>
+/// <param name="SentAt">The time just before the first request was sent.</param>
+/// <param name="PromisedFor">The duration of the shortest promise; null if any member did not acknowledge.</param>
 public sealed record ConsentHeard(Instant SentAt, TimeSpan? PromisedFor, Instant At) : NodeEvent;
 
-/// <summary>While the store is silent the members tell each other how far they are.</summary>
-/// <param name="Positions">By the name of the slot; its user needs nothing any more that comes before.</param>
+/// <summary>Slot positions were exchanged through the failsafe requests during a DCS outage.</summary>
+/// <param name="Positions">The LSN before which each slot's consumer needs no WAL, by slot name.</param>
 public sealed record SlotsPassed(ImmutableDictionary<string, Lsn> Positions) : NodeEvent;
 
-/// <summary>This node promises to lead nowhere for a while; also one that a restarted agent finds.</summary>
+/// <summary>This node has given a failsafe promise, or found a saved one at startup.</summary>
 public sealed record PromiseGiven(Promise Promise) : NodeEvent;
 
-/// <summary>The list of members in the store is being written: what stands there is not known meanwhile.</summary>
+/// <summary>
+/// A write of <c>/failsafe</c> has started. The content of the key is unknown until the write completes.
+/// </summary>
 public sealed record FailsafeBeingListed : NodeEvent;
 
-/// <summary>It was written, or it was tried.</summary>
-/// <param name="Members">Name to API URL, as confirmed by the store; null: not confirmed.</param>
+/// <summary>The write of <c>/failsafe</c> has ended.</summary>
+/// <param name="Members">The API URLs by member name; null if the DCS did not confirm the write.</param>
 public sealed record FailsafeListed(ImmutableSortedDictionary<string, string>? Members) : NodeEvent;

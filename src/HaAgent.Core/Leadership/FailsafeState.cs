@@ -4,44 +4,59 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>What a node knows of <c>failsafe_mode</c>: whom a leader would have to ask, and what this node has promised to others.</summary>
-/// <remarks>docs/adr/0022-failsafe-mode.md has the argument why two never write at the same time.</remarks>
+/// <summary>
+/// The state of <c>failsafe_mode</c> on this node: the members that it must contact as leader, and the promise that it
+/// has given as a replica.
+/// </summary>
+/// <remarks>docs/adr/0022-failsafe-mode.md shows why there can never be two primaries.</remarks>
 public sealed record FailsafeState
 {
-    /// <summary>After a refusal: a member whose agent is being restarted is back within seconds.</summary>
+    /// <summary>
+    /// The delay after a failed round. It is short because a restarting agent is back within seconds.
+    /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Name to API URL, as this leader has written them itself under its present right, itself included; null: what the store holds is not certain.</summary>
+    /// <summary>
+    /// The content of <c>/failsafe</c> that this leader wrote under its current write authority: API URLs by member
+    /// name, including its own. Null if the content is uncertain.
+    /// </summary>
     public ImmutableSortedDictionary<string, string>? Listed { get; private init; }
 
-    /// <summary>They are being asked since then; null: they are not.</summary>
+    /// <summary>When the current round of failsafe requests was sent; null if none is in progress.</summary>
     public Instant? AskingSince { get; private init; }
 
-    /// <summary>Not before then.</summary>
+    /// <summary>The earliest time for the next round.</summary>
     public Instant AskAgainAt { get; private init; }
 
-    /// <summary>The last one that this node gave, which may be over.</summary>
+    /// <summary>The last promise that this node gave, which may have expired.</summary>
     public Promise? Promise { get; private init; }
 
-    /// <summary>Nobody leads, and the last leader may go on by the word of members that this node is not among.</summary>
+    /// <summary>
+    /// Whether there is no leader key and this node may be missing from <c>/failsafe</c>. The last leader may then
+    /// still be primary without this node's acknowledgement.
+    /// </summary>
     public bool IsUnlisted { get; private init; }
 
-    /// <summary>How far the users of slots are, by the name of the slot, as heard since a leader was last seen in the store.</summary>
+    /// <summary>
+    /// The slot positions received through failsafe requests since a leader key was last seen, by slot name.
+    /// </summary>
     public ImmutableDictionary<string, Lsn> Passed { get; private init; } = ImmutableDictionary<string, Lsn>.Empty;
 
     private bool IsListing { get; init; }
 
-    /// <summary>The mode was on at some time under the last leader, who may not have heard that it is off.</summary>
+    /// <summary>
+    /// Whether failsafe mode was ever on under the last leader, which may not know that it was turned off.
+    /// </summary>
     private bool MayRelyOnMembers { get; init; }
 
     private long LeaderKey { get; init; }
 
-    /// <summary>As last seen: a store that has lost it frees nobody.</summary>
+    /// <summary>The last <c>/failsafe</c> that was seen. It still applies if the DCS loses the key.</summary>
     private ImmutableSortedDictionary<string, string>? LastList { get; init; }
 
     internal FailsafeState Asked(Instant at) => this with { AskingSince = at };
 
-    /// <summary>The answers are to what was asked last, under the present right.</summary>
+    /// <summary>Whether the responses belong to the latest round under the current write authority.</summary>
     internal bool Awaits(ConsentHeard heard) => AskingSince == heard.SentAt;
 
     internal FailsafeState Heard(ConsentHeard heard) =>
@@ -57,7 +72,10 @@ public sealed record FailsafeState
 
     internal FailsafeState BeingListed() => this with { Listed = null, IsListing = true };
 
-    /// <summary>An answer from before the present right says nothing: another may have led, and written its own list.</summary>
+    /// <summary>
+    /// Records the end of a write of <c>/failsafe</c>. A write that began under an earlier write authority is ignored,
+    /// because another leader may have overwritten the key since.
+    /// </summary>
     internal FailsafeState ListedAs(ImmutableSortedDictionary<string, string>? members) =>
         this with
         {
@@ -65,12 +83,15 @@ public sealed record FailsafeState
             IsListing = false,
         };
 
-    /// <summary>The right to lead is a new one.</summary>
+    /// <summary>Resets the leader's state when this node gains a new write authority.</summary>
     internal FailsafeState LeadsAnew() => this with { Listed = null, IsListing = false, AskingSince = null };
 
-    /// <param name="isOn">The mode, as this node knows it.</param>
-    /// <param name="asOf">When the picture was last known to be current.</param>
-    /// <param name="isGivenAway">The last leader has let go of the key itself, and writes no more.</param>
+    /// <summary>Updates the state from a DCS snapshot.</summary>
+    /// <param name="isOn">Whether failsafe mode is on in this node's settings.</param>
+    /// <param name="asOf">When the snapshot was last known to be current.</param>
+    /// <param name="isGivenAway">
+    /// Whether the last leader released the lock itself, and so no longer accepts writes.
+    /// </param>
     internal FailsafeState Looked(ClusterState cluster, NodeName self, bool isOn, Instant asOf, bool isGivenAway)
     {
         var list = cluster.Failsafe ?? LastList;
@@ -93,7 +114,7 @@ public sealed record FailsafeState
             };
         }
 
-        // An unreadable list may have replaced one without this node.
+        // An unreadable list may omit this node.
         var mayBeLeftOut =
             cluster.IsUnreadable(DcsRecord.Failsafe) || (list is { IsEmpty: false } && !list.ContainsKey(self.Value));
         return this with
@@ -101,7 +122,7 @@ public sealed record FailsafeState
             LastList = list,
             IsUnlisted = !isGivenAway && (isOn || MayRelyOnMembers) && mayBeLeftOut,
 
-            // Whoever gives the key away has stopped writing, and relies on nobody's word any more.
+            // A leader that releases the lock has stopped accepting writes and no longer relies on any promise.
             Promise = isGivenAway && Promise is { IsKeySeen: true } ? null : Promise,
         };
     }

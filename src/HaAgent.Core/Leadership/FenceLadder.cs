@@ -5,29 +5,33 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>Makes the local server unable to acknowledge a write by a deadline, whatever it costs (S1, S2).</summary>
+/// <summary>
+/// Fences the local server: ensures that it cannot acknowledge a write after a deadline (S1 and S2 in
+/// docs/invariants.md).
+/// </summary>
+/// <param name="clock">A clock whose timers fire even if the thread pool is exhausted.</param>
 /// <remarks>
-/// The rungs: <c>fast</c>; at half of the time left <c>immediate</c>; at the deadline every process is killed. Done is when no
-/// client backend is left and none can come: a slow checkpoint or archiver after that cannot acknowledge anything.
+/// The escalation has three steps: a fast shutdown, an immediate shutdown after half of the remaining time, and SIGKILL
+/// at the deadline. The server is fenced once no client backend is left and none can start. A slow checkpoint or
+/// archiver cannot acknowledge commits.
 /// </remarks>
-/// <param name="clock">Fires its timers whatever else the process does.</param>
 internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, TimeProvider clock, ILogger logger)
 {
-    /// <summary>Below this an orderly stop has no chance.</summary>
+    /// <summary>A fast shutdown is attempted only if more than this time remains.</summary>
     internal static readonly TimeSpan ShortestOrderly = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>What an immediate stop gets when the orderly one has used up the time.</summary>
+    /// <summary>The minimum time that an immediate shutdown gets before SIGKILL.</summary>
     internal static readonly TimeSpan LastChance = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>And what it gets when the time to have ended was over before the ladder began.</summary>
+    /// <summary>The time that an immediate shutdown gets if the deadline had passed before fencing began.</summary>
     private static readonly TimeSpan NoChance = TimeSpan.FromMilliseconds(20);
 
     internal static readonly TimeSpan BetweenKills = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A server without clients may finish its checkpoint for so long.</summary>
+    /// <summary>How long a server without client backends may take to finish its shutdown checkpoint.</summary>
     private static readonly TimeSpan Epilogue = TimeSpan.FromSeconds(60);
 
-    /// <summary>Ends when no postmaster is left.</summary>
+    /// <summary>Fences the server and completes when the postmaster has exited.</summary>
     public async Task RunAsync(Instant deadline, CancellationToken stop)
     {
         var begun = Instant.Now(clock);
@@ -39,7 +43,9 @@ internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, T
         )
         {
             LeadershipLog.Fenced(logger, StopMode.Fast, Instant.Now(clock) - begun);
-            guard.TryDisarm(onlyIfNothingRuns: false); // none can come either: the rest of the stop may take as long as it likes
+
+            // No client backend can start any more, so the rest of the shutdown needs no deadline.
+            guard.TryDisarm(onlyIfNothingRuns: false);
             if (await HasExitedByAsync(Instant.Now(clock) + Epilogue, stop))
             {
                 return;
@@ -47,15 +53,13 @@ internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, T
         }
 
         postgres.Signal(StopMode.Immediate);
-        if (
-            await HasExitedByAsync(
-                Instant.Max(deadline, Instant.Now(clock) + (left > TimeSpan.Zero ? LastChance : NoChance)),
-                stop
-            )
-        )
+        var gracePeriod = left > TimeSpan.Zero ? LastChance : NoChance;
+        if (await HasExitedByAsync(Instant.Max(deadline, Instant.Now(clock) + gracePeriod), stop))
         {
             LeadershipLog.Fenced(logger, StopMode.Immediate, Instant.Now(clock) - begun);
-            guard.TryDisarm(onlyIfNothingRuns: true); // now: on a busy machine the deadline may come before the loop's next turn
+
+            // Disarm here, because on a busy host the deadline may pass before the loop's next iteration.
+            guard.TryDisarm(onlyIfNothingRuns: true);
             return;
         }
 
@@ -70,8 +74,13 @@ internal sealed class FenceLadder(IPostgresServer postgres, ILeaseGuard guard, T
     private Task<bool> HasExitedByAsync(Instant limit, CancellationToken stop) =>
         ByAsync(limit, until => postgres.WaitForExitAsync(until, stop));
 
-    /// <summary>What is waited for, or false at the limit.</summary>
-    /// <remarks>The server's waits keep their limit by means of the thread pool; a ladder must climb without it.</remarks>
+    /// <summary>
+    /// Returns the result of <paramref name="wait"/>, or false if <paramref name="limit"/> passes first.
+    /// </summary>
+    /// <remarks>
+    /// The server's wait methods enforce their deadlines through the thread pool. Fencing must work even if the pool is
+    /// exhausted.
+    /// </remarks>
     private async Task<bool> ByAsync(Instant limit, Func<Instant, Task<bool>> wait)
     {
         var answer = wait(limit);

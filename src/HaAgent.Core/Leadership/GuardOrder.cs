@@ -2,25 +2,28 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>What the lease guard is to be told.</summary>
+/// <summary>A command for the lease guard.</summary>
 public abstract record GuardOrder
 {
     private GuardOrder() { }
 
-    /// <summary>Nothing new.</summary>
+    /// <summary>Leaves the guard unchanged.</summary>
     public sealed record Leave : GuardOrder;
 
-    /// <summary>End the server at <paramref name="Deadline"/>.</summary>
+    /// <summary>Makes the guard stop the server at <see cref="Deadline"/>.</summary>
     public sealed record Arm(Instant Deadline, Instant LeaseEnd, long LeaseId) : GuardOrder;
 
-    /// <summary>Nothing here can write, or the operator answers for it.</summary>
-    /// <param name="OnlyIfNothingRuns">No postmaster is known: whether it has left backends is to be seen first.</param>
+    /// <summary>Clears the deadline, because the server cannot accept writes or the cluster is paused.</summary>
+    /// <param name="OnlyIfNothingRuns">Whether to verify first that no backend has outlived the postmaster.</param>
     public sealed record Disarm(bool OnlyIfNothingRuns = false) : GuardOrder;
 
-    /// <summary>It fired, its work is done and the key is given up: begin anew.</summary>
+    /// <summary>Resets a guard that has fired, once the server is down and the leader lock is released.</summary>
     public sealed record Reset : GuardOrder;
 
-    /// <returns>False when the guard has fired meanwhile: what is here has lost.</returns>
+    /// <summary>Sends this command to the guard.</summary>
+    /// <returns>
+    /// False if the guard has fired or rejected the command. After a firing, this node has no write authority.
+    /// </returns>
     public bool GiveTo(ILeaseGuard guard)
     {
         ArgumentNullException.ThrowIfNull(guard);

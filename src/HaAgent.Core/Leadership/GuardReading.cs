@@ -2,24 +2,31 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The lease guard, as far as decisions need it.</summary>
-/// <param name="Fired">It has ended the server, or is about to: no right that this node has counts any more.</param>
-/// <param name="NothingRuns">After a firing: no process of the server is left. Not looked for otherwise.</param>
-/// <param name="MissingSince">Since when no guard process watches the deadline; null while one does, or none is wanted.</param>
+/// <summary>The state of the lease guard and the watchdog device.</summary>
+/// <param name="Fired">
+/// Whether the guard has stopped the server or is stopping it. This voids any write authority.
+/// </param>
+/// <param name="NothingRuns">Whether no server process is left. Checked only after the guard has fired.</param>
+/// <param name="MissingSince">
+/// Since when no guard process has been running; null if one runs or the guard is disabled.
+/// </param>
 public sealed record GuardReading(bool Fired, bool NothingRuns, Instant? MissingSince)
 {
-    /// <summary>The operator wants none.</summary>
+    /// <summary>Whether the operator has disabled the guard.</summary>
     public bool IsOff { get; init; }
 
-    /// <summary>It had ended the server before this agent began: whoever saw that it was a primary is gone.</summary>
+    /// <summary>
+    /// Whether the guard fired before this agent started. The server was then a primary, although this agent never saw
+    /// it as one.
+    /// </summary>
     public bool HadFired { get; init; }
 
-    /// <summary>The host's watchdog device is active.</summary>
+    /// <summary>Whether the host's watchdog device is active.</summary>
     public bool IsHostWatched { get; init; }
 
-    /// <summary>Why the host's watchdog device, which the operator requires, cannot be used; null: it can, or none is required.</summary>
+    /// <summary>Why the required watchdog device is unusable; null if it is usable or not required.</summary>
     public string? WatchdogProblem { get; init; }
 
-    /// <summary>A guard watches, and has had nothing to do.</summary>
+    /// <summary>A guard that is running and has not fired.</summary>
     public static readonly GuardReading Watching = new(Fired: false, NothingRuns: false, MissingSince: null);
 }

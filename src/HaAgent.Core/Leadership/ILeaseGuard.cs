@@ -3,37 +3,45 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// The lease guard: a process beside the agent that ends the local PostgreSQL when the deadline passes that the agent
-/// last set, whatever has become of the agent.
+/// The lease guard: a separate process that stops the local PostgreSQL server when the deadline set by the agent
+/// passes, even if the agent has crashed or hangs.
 /// </summary>
-/// <remarks>The deadline is a word in shared memory that outlives the agent, but not the boot. Nothing here waits.</remarks>
+/// <remarks>
+/// The deadline is stored in shared memory. It survives a restart of the agent, but not a reboot. No member blocks.
+/// </remarks>
 public interface ILeaseGuard
 {
-    /// <summary>The deadline that a predecessor left for this data directory in this boot; null when there is none.</summary>
+    /// <summary>
+    /// The deadline that a previous agent process left for this data directory since the last boot; otherwise null.
+    /// </summary>
     Instant? Predecessor { get; }
 
-    /// <summary>As of now.</summary>
+    /// <summary>The current state of the guard.</summary>
     GuardReading Latest { get; }
 
-    /// <summary>Raised on any thread when the guard's process came or went.</summary>
+    /// <summary>Raised on an arbitrary thread when the guard process starts or exits.</summary>
     event Action? Changed;
 
-    /// <summary>Before anything can become writable under it, and after each confirmed renewal.</summary>
-    /// <param name="deadline">No client backend may be left from here on.</param>
-    /// <param name="leaseEnd">What is left from the deadline until then is the guard's to end the server in.</param>
+    /// <summary>
+    /// Sets the deadline. Called before the server can become writable, and after each confirmed renewal.
+    /// </summary>
+    /// <param name="deadline">The time after which no client backend may exist.</param>
+    /// <param name="leaseEnd">
+    /// When the lease expires. The guard has from the deadline until then to stop the server.
+    /// </param>
     /// <returns>
-    /// False when the guard has fired: what is here has lost, whatever was just confirmed. Also when the watchdog device that the operator requires
-    /// cannot be used.
+    /// False if the guard has fired, which voids even a lease that was just renewed, or if a required watchdog device
+    /// is unusable.
     /// </returns>
     bool TryArm(Instant deadline, Instant leaseEnd, long leaseId);
 
-    /// <summary>No client backend is left and none can come, or the operator has paused the cluster.</summary>
-    /// <param name="onlyIfNothingRuns">
-    /// The agent knows of no postmaster; that nothing of it is left is to be seen first.
-    /// </param>
-    /// <returns>False when the guard has fired, or something runs.</returns>
+    /// <summary>
+    /// Clears the deadline. Called when no client backend exists or can start, or when the cluster is paused.
+    /// </summary>
+    /// <param name="onlyIfNothingRuns">Whether to verify first that no backend has outlived the postmaster.</param>
+    /// <returns>False if the guard has fired or if that verification finds a process.</returns>
     bool TryDisarm(bool onlyIfNothingRuns);
 
-    /// <summary>After a firing, once no process of the server is left.</summary>
+    /// <summary>Resets a guard that has fired. Called once no server process is left.</summary>
     void Reset();
 }

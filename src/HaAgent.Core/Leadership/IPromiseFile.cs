@@ -1,14 +1,20 @@
 namespace HaAgent.Core.Leadership;
 
-/// <summary>Where a promise outlives the agent, and the machine's boot.</summary>
+/// <summary>Persists the failsafe promise across agent restarts and reboots.</summary>
 public interface IPromiseFile
 {
-    /// <summary>The last promise; null: none was ever given here. What cannot be read, or is of another boot, counts from now.</summary>
+    /// <summary>
+    /// Reads the last promise. If it is unreadable or from an earlier boot, its duration restarts now.
+    /// </summary>
+    /// <returns>Null if no promise is saved.</returns>
     Promise? Read();
 
-    /// <summary>On disk when it returns true. A promise that ends earlier than one that was saved before changes nothing.</summary>
+    /// <summary>Saves a promise durably, unless a saved promise ends later.</summary>
+    /// <returns>False if the promise could not be written to disk.</returns>
     Task<bool> SaveAsync(Promise promise, CancellationToken stop);
 
-    /// <summary>It is over: the next boot need not wait for it. A later promise stays.</summary>
+    /// <summary>
+    /// Deletes a promise that has ended, so that it does not delay the node after a reboot. A later promise is kept.
+    /// </summary>
     Task ForgetAsync(Promise promise, CancellationToken stop);
 }

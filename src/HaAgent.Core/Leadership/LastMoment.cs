@@ -2,10 +2,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The last look at the clock before an effect that could make a server writable.</summary>
-/// <remarks>Called in the statement before the effect. What may come between the two is the lease guard's to cover.</remarks>
+/// <summary>The final deadline check before an action that could make the server writable.</summary>
+/// <remarks>
+/// Call it in the statement immediately before the action. The lease guard covers any delay between the two.
+/// </remarks>
 public static class LastMoment
 {
-    /// <summary>It is later than <paramref name="notAfter"/>: the effect must not happen.</summary>
+    /// <summary>Whether the deadline has passed, in which case the action must not be performed.</summary>
     public static bool HasPassed(TimeProvider clock, Instant notAfter) => Instant.Now(clock) > notAfter;
 }

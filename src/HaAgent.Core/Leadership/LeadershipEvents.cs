@@ -4,7 +4,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>Requests about the leader key, and others that the next decision depends on; one at a time.</summary>
+/// <summary>The kinds of DCS request that the next decision depends on. At most one is in flight.</summary>
 public enum StoreRequest
 {
     None,
@@ -13,37 +13,46 @@ public enum StoreRequest
     Taking,
     Releasing,
 
-    /// <summary>Another compare-and-set that the next decision depends on.</summary>
+    /// <summary>A compare-and-set of a key other than the leader key.</summary>
     Recording,
 }
 
-/// <summary>A request about the leader key is on its way.</summary>
+/// <summary>A request about the leader lock was sent.</summary>
 public sealed record LeaseAsked(StoreRequest Request) : NodeEvent;
 
-/// <summary>It was answered, or given up on.</summary>
-/// <param name="Timing">In force when it was asked.</param>
+/// <summary>A request about the leader lock has completed or timed out.</summary>
+/// <param name="Timing">The timing settings in effect when the request was sent.</param>
 public sealed record LeaseAnswered(StoreRequest Request, LeaseAnswer Answer, Timing Timing, Instant At) : NodeEvent;
 
-/// <summary>Another compare-and-set was answered, or given up on; the picture will show what became of it.</summary>
+/// <summary>A compare-and-set of another key has completed or timed out. The next snapshot shows its result.</summary>
 public sealed record RecordAnswered : NodeEvent;
 
-/// <summary>The key is about to be given away: nothing is relied on any more, whatever becomes of the request.</summary>
+/// <summary>
+/// The leader lock is about to be released. Write authority ends now, whether or not the request succeeds.
+/// </summary>
 public sealed record KeyBeingReleased : NodeEvent;
 
-/// <summary>The key was given away.</summary>
-/// <param name="IsKnown">The store confirmed it. Else the key ends with its lease at the latest.</param>
-/// <param name="HoldBack">For so long this node does not take it again; <see cref="TimeSpan.MaxValue"/>: never.</param>
+/// <summary>The request to release the leader lock has ended.</summary>
+/// <param name="IsKnown">Whether the DCS confirmed the release. Otherwise the key expires with its lease.</param>
+/// <param name="HoldBack">
+/// How long this node abstains from elections; <see cref="TimeSpan.MaxValue"/> means forever.
+/// </param>
 public sealed record KeyReleased(bool IsKnown, TimeSpan HoldBack, TimeSpan Ttl, Instant At) : NodeEvent;
 
-/// <summary>This node was the first to claim that it creates the cluster.</summary>
+/// <summary>This node has created the <c>/initialize</c> key and will bootstrap the cluster.</summary>
 public sealed record BootstrapClaimed : NodeEvent;
 
-/// <summary>The first leader key is about to be written: from here on others may copy this primary, and lead after it.</summary>
-/// <param name="WritableUntil">If nothing is heard of the key.</param>
+/// <summary>
+/// The first leader key is about to be written. From now on, other members can copy this primary and succeed it.
+/// </summary>
+/// <param name="WritableUntil">When write authority ends if the write is not confirmed.</param>
 public sealed record FirstKeyAsked(Instant WritableUntil) : NodeEvent;
 
-/// <summary>The store was asked to take note of the number of the next timeline.</summary>
+/// <summary>The request to reserve the next timeline ID has completed or timed out.</summary>
 public sealed record TimelineAnswered(Timeline Next, WriteOutcome Outcome, TimeSpan LoopWait, Instant At) : NodeEvent;
 
-/// <summary>The store's client is told other times: what is relied on ends no later than a lease that it asks for from now on.</summary>
+/// <summary>
+/// The DCS client has received new timing settings. Write authority is capped at the length of a lease with the new
+/// <c>ttl</c>.
+/// </summary>
 public sealed record TimingTold(Timing Timing, Instant At) : NodeEvent;

@@ -3,14 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>Log lines about late renewals and the end of a fenced server.</summary>
+/// <summary>Log messages about late lease renewals and fencing.</summary>
 internal static partial class LeadershipLog
 {
-    [LoggerMessage(
-        EventId = 1005,
-        Level = LogLevel.Warning,
-        Message = "The lease renewal that was due left {Late} late"
-    )]
+    [LoggerMessage(EventId = 1005, Level = LogLevel.Warning, Message = "The lease renewal was sent {Late} late")]
     public static partial void LateRenewal(ILogger logger, TimeSpan late);
 
     [LoggerMessage(

@@ -4,52 +4,53 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The right of this node to be the writable primary, and what is under way to keep it.</summary>
-/// <remarks>Nothing outside of this file gives that right, or takes it away.</remarks>
+/// <summary>This node's write authority and the state of its requests about the leader lock.</summary>
+/// <remarks>Only the methods in this file grant or revoke write authority.</remarks>
 public sealed record LeadershipState
 {
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A confirmed renewal older than this is made anew by a loop that is awake anyhow.</summary>
+    /// <summary>If the loop is awake anyway, it renews a lease whose last renewal is at least this old.</summary>
     private static readonly TimeSpan RenewalAge = TimeSpan.FromSeconds(1);
 
-    /// <summary>Without regard to pause.</summary>
+    /// <summary>The write authority, ignoring pause mode.</summary>
     public NodeAuthority Authority { get; private init; } = new NodeAuthority.None();
 
-    /// <summary>The store's id of the lease behind <see cref="Authority"/>; 0 without one.</summary>
+    /// <summary>The DCS ID of the last confirmed lease; 0 if there was none.</summary>
     public long LeaseId { get; private init; }
 
-    /// <summary>The times that the store's client works with; null: it was told none by this loop yet.</summary>
+    /// <summary>The timing settings of the DCS client; null until the loop has configured it.</summary>
     public Timing? StoreTiming { get; private init; }
 
-    /// <summary>When the next renewal is to be sent; zero: at once.</summary>
+    /// <summary>When the next renewal is due; zero means immediately.</summary>
     public Instant RenewAt { get; private init; }
 
-    /// <summary>The last renewal was not confirmed.</summary>
+    /// <summary>Whether the outcome of the last renewal is unknown.</summary>
     public bool IsUnanswered { get; private init; }
 
-    /// <summary>This node gave the key away (or never had it) and must not take it again before then.</summary>
+    /// <summary>This node must not acquire the leader lock before this time.</summary>
     public Instant HoldBackUntil { get; private init; }
 
-    /// <summary>A request about the leader key is under way; no second one is sent meanwhile.</summary>
+    /// <summary>The request in flight. No other request is sent until it completes.</summary>
     public StoreRequest Pending { get; private init; }
 
     /// <summary>How the lock was obtained, or is being obtained.</summary>
     public LockOrigin Origin { get; private init; }
 
-    /// <summary>The DCS went back under this leader, which may reclaim the lock until then; otherwise null.</summary>
+    /// <summary>After a DCS rollback, the time until which this leader may reclaim the lock; otherwise null.</summary>
     public Instant? ReclaimUntil { get; private init; }
 
     /// <summary>
-    /// The deadline of a lease whose renewal was just refused. The cause may yet prove to be a rollback.
+    /// The deadline of a lease whose renewal was just refused. It is kept because the cause may turn out to be a DCS
+    /// rollback.
     /// </summary>
     private Instant? RefusedDeadline { get; init; }
 
     internal LeadershipState ObtainedBy(LockOrigin origin) => this with { Origin = origin };
 
     /// <summary>
-    /// The DCS went back while the server may be writable. The deadline stays as it is: the other members wait for a
-    /// full <c>ttl</c> after they notice the rollback.
+    /// Handles a DCS rollback while the server may be writable. The existing deadline remains safe, because the other
+    /// members wait for a full <c>ttl</c> after they detect the rollback.
     /// </summary>
     internal LeadershipState PrimaryRolledBack(Instant at)
     {
@@ -60,8 +61,9 @@ public sealed record LeadershipState
     internal LeadershipState Reclaims(Instant until) => this with { ReclaimUntil = until, RenewAt = default };
 
     /// <summary>
-    /// The loop is awake: a leader renews now rather than at its next tick, so that signs of life stay close to renewals. Not while
-    /// the store does not answer: the end of each try wakes the loop, and the next must wait for its pause.
+    /// Moves the next renewal forward when the loop wakes up, so that the leader's other DCS writes closely follow a
+    /// renewal. This is skipped while the DCS is unavailable: each failed attempt wakes the loop, and the retry delay
+    /// must still apply.
     /// </summary>
     internal LeadershipState Woken(Instant at) =>
         Authority is NodeAuthority.Lease lease && !IsUnanswered && at - lease.Times.SentAt >= RenewalAge
@@ -71,64 +73,74 @@ public sealed record LeadershipState
             }
             : this;
 
-    /// <summary>A primary was found whose lease is not known: it may be one that still holds.</summary>
+    /// <summary>Grants provisional authority to a running primary whose lease may still be valid.</summary>
     internal LeadershipState NotKnown(Instant until) => this with { Authority = new NodeAuthority.Provisional(until) };
 
-    /// <summary>A primary without a lease is not wrong yet when a pause ends: it gets one try to have one.</summary>
+    /// <summary>Gives a primary without a lease one attempt to obtain one when a pause ends.</summary>
     internal LeadershipState MayTry(Instant at, TimeSpan within) => NotKnown(at + within) with { RenewAt = at };
 
-    /// <summary>Nothing that this server was promised counts any more.</summary>
+    /// <summary>Revokes write authority.</summary>
     internal LeadershipState Lost() => WithoutLock() with { RenewAt = default };
 
-    /// <summary>This node was the first to claim that it creates the cluster: nobody else has a copy of it.</summary>
+    /// <summary>
+    /// Grants write authority to the bootstrapping node. No other member can have a copy of its data yet.
+    /// </summary>
     internal LeadershipState Bootstraps() => this with { Authority = new NodeAuthority.Bootstrap() };
 
     internal LeadershipState Asked(StoreRequest request) => this with { Pending = request };
 
-    /// <summary>The answer to a renewal, an acquisition or the first request after a bootstrap.</summary>
+    /// <summary>Applies the result of a request to acquire or renew the leader lock.</summary>
     internal LeadershipState Answered(LeaseAnswered answered)
     {
-        var heard = this with { Pending = StoreRequest.None };
+        var idle = this with { Pending = StoreRequest.None };
+        var retryAt = answered.At + ShortPause;
         switch (answered.Answer.Outcome)
         {
             case LeaseOutcome.Held:
-                // Asked before the ttl was lowered: the next request may put the key on the shorter lease, and its answer be lost.
-                var answer = answered.Answer;
-                var length =
-                    StoreTiming is { } told && told.Ttl < answer.GuaranteedFor ? told.Ttl : answer.GuaranteedFor;
-                var times = LeaseTimes.From(answer.SentAt, length);
-                return heard with
-                {
-                    Authority = new NodeAuthority.Lease(times),
-                    LeaseId = answer.LeaseId,
-                    RenewAt = answer.SentAt + times.RenewEvery(answered.Timing.LoopWait, answered.Timing.RetryTimeout),
-                    IsUnanswered = false,
-                    ReclaimUntil = null,
-                    RefusedDeadline = null,
-                };
+                return idle.WithConfirmedLease(answered.Answer, answered.Timing);
+
             case LeaseOutcome.NotHeld when answered.At < ReclaimUntil:
-                return heard with { RenewAt = answered.At + ShortPause, IsUnanswered = false };
+                return idle with { RenewAt = retryAt, IsUnanswered = false };
 
             case LeaseOutcome.NotHeld when answered.Answer.IsFree && Authority is NodeAuthority.Consent:
-                // The key ended in an outage. Nobody else can have led since: it may be taken again.
-                return heard with { RenewAt = answered.At + ShortPause, IsUnanswered = false };
+                // The key expired during a DCS outage. The failsafe promises kept all other members from becoming
+                // leader, so this node may acquire the lock again.
+                return idle with { RenewAt = retryAt, IsUnanswered = false };
 
             case LeaseOutcome.NotHeld:
-                // A primary whose renewal was refused has no right left; one that only tried to acquire never had one.
-                return heard.WithoutLock() with
+                return idle.WithoutLock() with
                 {
-                    RenewAt = answered.At + ShortPause,
+                    RenewAt = retryAt,
                     IsUnanswered = false,
                     RefusedDeadline = IsUnbroken || Authority is NodeAuthority.Provisional ? Authority.GuardAt : null,
                 };
 
             default:
-                // Nothing is proven: what was confirmed before still counts (S6). Ask again soon, but not in a storm.
-                return heard with { RenewAt = answered.At + ShortPause, IsUnanswered = true };
+                // An unknown outcome proves nothing, so the last confirmed lease remains valid.
+                return idle with { RenewAt = retryAt, IsUnanswered = true };
         }
     }
 
-    /// <summary>The key is about to be given away. What is being given away is not relied on any more, whatever becomes of the request.</summary>
+    private LeadershipState WithConfirmedLease(LeaseAnswer result, Timing timing)
+    {
+        // If ttl was lowered after this request was sent, assume the shorter ttl. The next request may move the key
+        // to a shorter lease, and its response may be lost.
+        var ttl = StoreTiming is { } current && current.Ttl < result.GuaranteedFor ? current.Ttl : result.GuaranteedFor;
+        var times = LeaseTimes.From(result.SentAt, ttl);
+        return this with
+        {
+            Authority = new NodeAuthority.Lease(times),
+            LeaseId = result.LeaseId,
+            RenewAt = result.SentAt + times.RenewEvery(timing.LoopWait, timing.RetryTimeout),
+            IsUnanswered = false,
+            ReclaimUntil = null,
+            RefusedDeadline = null,
+        };
+    }
+
+    /// <summary>
+    /// Revokes write authority before the lock is released, whether or not the release then succeeds.
+    /// </summary>
     internal LeadershipState BeingReleased() =>
         WithoutLock() with
         {
@@ -138,21 +150,29 @@ public sealed record LeadershipState
 
     internal LeadershipState Released(KeyReleased released)
     {
-        // Given up without an answer, the key ends with a lease that nobody prolongs any more. This node does not take it back before: why it
-        // was released may still hold.
+        // After an unconfirmed release, the key may remain until its lease expires. Abstain at least that long, because
+        // the reason for the release may still apply.
         var holdBack = released.IsKnown || released.HoldBack > released.Ttl ? released.HoldBack : released.Ttl;
         return this with
         {
             Pending = StoreRequest.None,
             HoldBackUntil = holdBack == TimeSpan.MaxValue ? Instant.Never : released.At + holdBack,
-            RenewAt = released.IsKnown ? default : RenewAt, // nothing is left to renew: an operator may name this node again at once
+
+            // After a confirmed release there is no retry delay: an operator may immediately fail over to this node.
+            RenewAt = released.IsKnown ? default : RenewAt,
         };
     }
 
-    /// <summary>The present right is one that others respect without a break: by a lease, or by the members' word.</summary>
+    /// <summary>
+    /// Whether the other members have continuously respected this node's authority, through a lease or failsafe
+    /// promises.
+    /// </summary>
     internal bool IsUnbroken => Authority is NodeAuthority.Lease or NodeAuthority.Consent;
 
-    /// <summary>The members have agreed. That prolongs a right which still holds; one that has ended does not come back.</summary>
+    /// <summary>
+    /// Extends write authority after all members have acknowledged a failsafe request. An expired authority is not
+    /// revived.
+    /// </summary>
     internal LeadershipState Agreed(LeaseTimes times, Instant at) =>
         IsUnbroken && !Authority.HasRunOut(at) && times.LeaseEnd > Authority.Until
             ? this with
@@ -161,7 +181,9 @@ public sealed record LeadershipState
             }
             : this;
 
-    /// <summary>After a fence: a lease that merely ran short may have been renewed meanwhile, and serves what comes after.</summary>
+    /// <summary>
+    /// Revokes write authority after fencing, unless the lease was only close to expiry and is still valid.
+    /// </summary>
     internal LeadershipState Fenced(bool mayKeepLease, Instant at) =>
         mayKeepLease && Authority is NodeAuthority.Lease && !Authority.HasRunOut(at)
             ? this
@@ -178,17 +200,21 @@ public sealed record LeadershipState
             RefusedDeadline = null,
         };
 
-    /// <summary>What is relied on ends no later than a lease that is asked for from now on.</summary>
-    internal LeadershipState Retimed(Timing timing, Instant at) =>
-        StoreTiming?.Ttl == timing.Ttl
-            ? this with
-            {
-                StoreTiming = timing,
-            }
-            : this with
-            {
-                StoreTiming = timing,
-                Authority = Authority.NoLongerThan(LeaseTimes.From(at, timing.Ttl)),
-                RenewAt = Authority is NodeAuthority.Lease ? Instant.Min(RenewAt, at) : RenewAt,
-            };
+    /// <summary>
+    /// Records new timing settings. If <c>ttl</c> changes, write authority is capped at the length of a new lease.
+    /// </summary>
+    internal LeadershipState Retimed(Timing timing, Instant at)
+    {
+        if (StoreTiming?.Ttl == timing.Ttl)
+        {
+            return this with { StoreTiming = timing };
+        }
+
+        return this with
+        {
+            StoreTiming = timing,
+            Authority = Authority.NoLongerThan(LeaseTimes.From(at, timing.Ttl)),
+            RenewAt = Authority is NodeAuthority.Lease ? Instant.Min(RenewAt, at) : RenewAt,
+        };
+    }
 }

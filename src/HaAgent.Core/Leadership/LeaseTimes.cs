@@ -2,24 +2,30 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The instants that follow from one confirmed renewal. Derived here and nowhere else.</summary>
+/// <summary>The deadlines that follow from one confirmed lease renewal.</summary>
+/// <param name="SentAt">The time just before the renewal was sent.</param>
+/// <param name="FenceAt">The latest time at which a fast shutdown must begin.</param>
+/// <param name="GuardAt">The time after which no client backend may exist. The lease guard fires then.</param>
+/// <param name="LeaseEnd">
+/// The earliest time at which another member can acquire the lock: <see cref="SentAt"/> plus the guaranteed TTL,
+/// reduced by <see cref="ClockRateError"/>. The DCS starts counting later than <see cref="SentAt"/>, so this is a lower
+/// bound.
+/// </param>
 /// <remarks>
-/// <para><paramref name="LeaseEnd"/> = sent + G*(1-rho): G is what the store guarantees, counted from before the request
-/// left. The store starts counting later than we do, and our clock runs at most rho faster than the store's, so nobody
-/// else can hold the key before this instant.</para>
-/// <para><paramref name="GuardAt"/>: no client backend may be left from here on. <paramref name="FenceAt"/>: an orderly
-/// stop begins here at the latest.</para>
-/// <para>Proof in docs/safety.md. 30 s: fence at 23.5, guard at 28.5. 5 s: 3.7 and 4.5.</para>
+/// With a TTL of 30 s, fencing starts at 23.5 s and the guard fires at 28.5 s. With 5 s, the times are 3.7 s and 4.5 s.
+/// The proof is in docs/safety.md.
 /// </remarks>
 public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instant GuardAt, Instant LeaseEnd)
 {
-    /// <summary>Largest assumed relative error between two hosts' clock rates.</summary>
+    /// <summary>The largest assumed relative difference between the clock rates of two hosts.</summary>
     public const double ClockRateError = 0.001;
 
     private static readonly TimeSpan SmallestMargin = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MinRenewalInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <param name="sentAt">Taken before the confirmed request left.</param>
-    /// <param name="guaranteedFor">For how long the store documents that nobody else can get the key.</param>
+    /// <summary>Computes the deadlines of a lease.</summary>
+    /// <param name="sentAt">The time just before the confirmed request was sent.</param>
+    /// <param name="guaranteedFor">For how long the DCS guarantees that no other member can acquire the lock.</param>
     public static LeaseTimes From(Instant sentAt, TimeSpan guaranteedFor)
     {
         var leaseEnd = sentAt + (guaranteedFor * (1 - ClockRateError));
@@ -28,16 +34,16 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
         return new(sentAt, fenceAt, guardAt, leaseEnd);
     }
 
-    /// <summary>How long after a renewal was sent the next one is due.</summary>
+    /// <summary>Returns the time from one renewal to the next.</summary>
     /// <remarks>
-    /// <c>min(loop_wait, FenceAt - sent - retry_timeout)</c>: positive for all settings that keep
-    /// <c>loop_wait + 2*retry_timeout &lt;= ttl</c> at usual lengths; never less than a tenth of a second.
+    /// The interval is <c>loop_wait</c>, shortened if necessary to leave a full <c>retry_timeout</c> before
+    /// <see cref="FenceAt"/>. It is at least 100 ms.
     /// </remarks>
     public TimeSpan RenewEvery(TimeSpan loopWait, TimeSpan retryTimeout)
     {
         var latest = FenceAt - SentAt - retryTimeout;
         var every = latest < loopWait ? latest : loopWait;
-        return Larger(every, TimeSpan.FromMilliseconds(100));
+        return Larger(every, MinRenewalInterval);
     }
 
     private static TimeSpan Larger(TimeSpan a, TimeSpan b) => a > b ? a : b;

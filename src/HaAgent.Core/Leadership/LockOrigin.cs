@@ -2,7 +2,9 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>How this node came to hold the leader lock. It decides what the write gate has yet to check.</summary>
+/// <summary>
+/// How this node obtained the leader lock. The origin determines which checks the write gate must still run.
+/// </summary>
 public enum LockOrigin
 {
     /// <summary>
@@ -16,7 +18,9 @@ public enum LockOrigin
     /// <summary>The previous leader confirmed that this node has all of its WAL, and released the lock.</summary>
     Switchover,
 
-    /// <summary>An operator named this node in a manual failover, and so accepted the loss of what it lacks.</summary>
+    /// <summary>
+    /// An operator named this node in a manual failover, and so accepted the loss of any WAL that it lacks.
+    /// </summary>
     ManualFailover,
 
     /// <summary>This node has been the primary, or the standby leader, under this lock.</summary>

@@ -2,28 +2,30 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The right of this node's PostgreSQL to be writable, until an instant. What a primary needs, whoever leads.</summary>
+/// <summary>Write authority: the permission for the local server to accept writes until a deadline.</summary>
 public abstract record NodeAuthority
 {
     private NodeAuthority() { }
 
-    /// <summary>From this instant on it must not be writable.</summary>
+    /// <summary>When the authority expires. The server must not be writable from then on.</summary>
     public abstract Instant Until { get; }
 
-    /// <summary>From this instant on an orderly stop must be under way.</summary>
+    /// <summary>The latest time at which a fast shutdown must begin.</summary>
     public abstract Instant FenceAt { get; }
 
-    /// <summary>No client backend may be left from this instant on.</summary>
+    /// <summary>The time after which no client backend may exist.</summary>
     public abstract Instant GuardAt { get; }
 
     public bool HasRunOut(Instant at) => at >= Until;
 
     /// <summary>
-    /// This right, but no longer than under a lease that begins now. What has no deadline gets none.
+    /// Caps an authority that depends on a lease at the deadlines of <paramref name="fresh"/>. Other kinds are
+    /// unchanged.
     /// </summary>
     /// <remarks>
-    /// For the moment before a shorter lease may come to hold the key: whether it does is known only by an answer, and answers get
-    /// lost. Every lease asked for from now on lasts at least that long (S1, S2).
+    /// Called before a request that may move the leader key to a shorter lease. The response may be lost, so the node
+    /// must assume that the request succeeded. Any lease requested from now on lasts at least as long as
+    /// <paramref name="fresh"/>.
     /// </remarks>
     public virtual NodeAuthority NoLongerThan(LeaseTimes fresh) => this;
 
@@ -39,7 +41,8 @@ public abstract record NodeAuthority
     }
 
     /// <summary>
-    /// <c>failsafe_mode</c>: each member that could lead has promised not to, counted from before it was asked. What a lease is while the store is silent.
+    /// Replaces the lease during a DCS outage in <c>failsafe_mode</c>: every other member has promised not to become
+    /// leader. The deadlines count from just before the requests were sent.
     /// </summary>
     public sealed record Consent(LeaseTimes Times) : NodeAuthority
     {
@@ -48,7 +51,10 @@ public abstract record NodeAuthority
         public override Instant GuardAt => Times.GuardAt;
     }
 
-    /// <summary>Pause, as read from a configuration with <c>pause: true</c>: the operator decides, no deadline.</summary>
+    /// <summary>
+    /// The cluster is paused (<c>pause: true</c>). The operator decides which server is primary, so there is no
+    /// deadline.
+    /// </summary>
     public sealed record Pause : NodeAuthority
     {
         public override Instant Until => Instant.Never;
@@ -57,8 +63,8 @@ public abstract record NodeAuthority
     }
 
     /// <summary>
-    /// This node created the cluster and nobody else can hold a copy of it yet: writable under the <c>initialize</c>
-    /// key, before there is a leader key at all.
+    /// This node is bootstrapping the cluster under the <c>/initialize</c> key. There is no leader key yet, and no
+    /// other member can have a copy of the data.
     /// </summary>
     public sealed record Bootstrap : NodeAuthority
     {
@@ -67,13 +73,13 @@ public abstract record NodeAuthority
         public override Instant GuardAt => Instant.Never;
     }
 
-    /// <summary>
-    /// A restarted agent that found a primary running: a lease not yet looked up is unknown, not expired. Decided by
-    /// <paramref name="DecideBy"/> at the latest: the deadline its predecessor left, else adoption + retry_timeout.
-    /// </summary>
+    /// <summary>The agent found a running primary whose lease is not verified yet and may still be valid.</summary>
+    /// <param name="DecideBy">
+    /// The deadline left by the previous agent process, or else <c>retry_timeout</c> after the primary was found.
+    /// </param>
     public sealed record Provisional(Instant DecideBy) : NodeAuthority
     {
-        /// <summary>For an orderly end before the guard's.</summary>
+        /// <summary>The time reserved for a fast shutdown before the lease guard fires.</summary>
         internal static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 
         public override Instant Until => DecideBy;
@@ -84,6 +90,7 @@ public abstract record NodeAuthority
             fresh.GuardAt < DecideBy ? new Provisional(fresh.GuardAt) : this;
     }
 
+    /// <summary>The server must not accept writes.</summary>
     public sealed record None : NodeAuthority
     {
         public override Instant Until => new(long.MinValue);

@@ -2,15 +2,20 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>This node has promised a leader that cannot reach the store: it leads nowhere before <paramref name="Until"/> (S1).</summary>
-/// <param name="To">Who asked. The promise is as good for anybody else who leads meanwhile.</param>
-/// <param name="GivenAt">Read after the question had arrived.</param>
+/// <summary>
+/// A failsafe promise: this node has assured a leader that cannot reach the DCS that it will not become leader before
+/// <see cref="Until"/>.
+/// </summary>
+/// <param name="To">The leader that requested the promise. The promise also protects any later leader.</param>
+/// <param name="GivenAt">A time after the request arrived.</param>
 public sealed record Promise(NodeName To, Instant GivenAt, Instant Until)
 {
-    /// <summary>The store has shown since then that somebody holds the leader key.</summary>
+    /// <summary>Whether a DCS snapshot taken after the promise has shown a leader key.</summary>
     public bool IsKeySeen { get; init; }
 
-    /// <summary>The later end counts: a shorter promise takes back nothing.</summary>
+    /// <summary>
+    /// Merges this promise with an earlier one. The later end applies, so a promise is never shortened.
+    /// </summary>
     internal Promise After(Promise? earlier) =>
         earlier is null ? this : this with { Until = Instant.Max(Until, earlier.Until) };
 }

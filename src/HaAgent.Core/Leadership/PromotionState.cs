@@ -3,24 +3,27 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>How far the way to a promotion under the present lease has come.</summary>
+/// <summary>The progress of a promotion under the current lease.</summary>
 public sealed record PromotionState
 {
     public PromotionStep Step { get; private init; }
 
-    /// <summary>The number that the next promotion is to give its timeline, as the store was told; unknown: none is reserved.</summary>
+    /// <summary>The timeline ID reserved in the DCS for the next promotion; unknown if none is reserved.</summary>
     public Timeline Reserved { get; private init; }
 
-    /// <summary>Since when the store has denied to take that number, each time that it was asked; null: it has not.</summary>
+    /// <summary>Since when the DCS has denied every attempt to reserve the ID; otherwise null.</summary>
     public Instant? DeniedSince { get; private init; }
 
-    /// <summary>The store has denied it for a whole <c>loop_wait</c>: the cluster is not to be without a primary for that.</summary>
+    /// <summary>
+    /// Whether the DCS has denied the reservation for a full <c>loop_wait</c>. The promotion then proceeds without it,
+    /// so that the cluster gets a primary.
+    /// </summary>
     public bool MayGoWithoutNumber { get; private init; }
 
-    /// <summary>For another lease than before, and after a promotion that has taken effect.</summary>
+    /// <summary>The initial state, used for each new lease and after a successful promotion.</summary>
     internal static PromotionState None { get; } = new();
 
-    /// <summary>A promotion that was cut short may have used the number.</summary>
+    /// <summary>Drops the reservation, because an interrupted promotion may have used the ID.</summary>
     internal PromotionState NumberMayBeUsed() =>
         this with
         {
@@ -29,41 +32,49 @@ public sealed record PromotionState
             MayGoWithoutNumber = false,
         };
 
-    /// <summary>One denial may be a moment's overload, and silence denies nothing.</summary>
-    internal PromotionState NumberAnswered(TimelineAnswered answered) =>
-        answered.Outcome != WriteOutcome.Denied
-            ? this with
-            {
-                Reserved = answered.Outcome == WriteOutcome.Written ? answered.Next : Reserved,
-                DeniedSince = null,
-                MayGoWithoutNumber = false,
-            }
-            : this with
+    /// <summary>Applies the result of an attempt to reserve the timeline ID.</summary>
+    internal PromotionState NumberAnswered(TimelineAnswered answered)
+    {
+        // A single denial may be a brief overload, so only uninterrupted denials count. A timeout is not a denial.
+        if (answered.Outcome == WriteOutcome.Denied)
+        {
+            return this with
             {
                 DeniedSince = DeniedSince ?? answered.At,
                 MayGoWithoutNumber = DeniedSince + answered.LoopWait <= answered.At,
             };
+        }
+
+        return this with
+        {
+            Reserved = answered.Outcome == WriteOutcome.Written ? answered.Next : Reserved,
+            DeniedSince = null,
+            MayGoWithoutNumber = false,
+        };
+    }
 
     internal PromotionState Came(PromotionStep to) => this with { Step = to };
 
-    /// <summary>What the script agreed to was said of this lease.</summary>
+    /// <summary>
+    /// Discards the approval of <c>pre_promote</c>, which applies only to the lease that is being released.
+    /// </summary>
     internal PromotionState LeaseBeingReleased() => Step == PromotionStep.Agreed ? Came(PromotionStep.Untried) : this;
 }
 
 public enum PromotionStep
 {
-    /// <summary>Nothing was tried under this lease.</summary>
+    /// <summary>No promotion was attempted under this lease.</summary>
     Untried,
 
-    /// <summary>The operator's <c>pre_promote</c> script has agreed.</summary>
+    /// <summary>The <c>pre_promote</c> script succeeded.</summary>
     Agreed,
 
-    /// <summary>It has not, or it could not be asked.</summary>
+    /// <summary>The <c>pre_promote</c> script failed or could not be run.</summary>
     Refused,
 
-    /// <summary>It was called off before it had an answer.</summary>
+    /// <summary>The <c>pre_promote</c> script was canceled.</summary>
     CalledOff,
 
-    /// <summary>PostgreSQL was to be promoted, and was not.</summary>
+    /// <summary>PostgreSQL failed to promote.</summary>
     Failed,
 }

@@ -3,37 +3,39 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>Every constant of the program that the proof in docs/safety.md rests on, as <see cref="SafetyProof"/> takes them.</summary>
-/// <remarks>What the core does not know, the process that is made of it fills in: nothing has a default that nobody uses.</remarks>
+/// <summary>
+/// The constants that the proof in docs/safety.md depends on, as input for <see cref="SafetyProof"/>.
+/// </summary>
+/// <remarks>The required properties are defined outside the core, so the host process supplies them.</remarks>
 public sealed record SafetyConstants
 {
-    /// <summary>The instants that follow from a renewal that was sent and confirmed for so long.</summary>
+    /// <summary>Computes the lease deadlines from the send time of a renewal and the guaranteed TTL.</summary>
     public Func<Instant, TimeSpan, LeaseTimes> Times { get; init; } = LeaseTimes.From;
 
-    /// <summary>The smallest margin of a restarted agent over a primary that it found, before it is decided what that may.</summary>
+    /// <summary>The time reserved for a fast shutdown before provisional authority expires.</summary>
     public TimeSpan AdoptionMargin { get; init; } = NodeAuthority.Provisional.Margin;
 
-    /// <summary>Less than this before the deadline no orderly stop is tried.</summary>
+    /// <summary>A fast shutdown is attempted only if more than this time remains.</summary>
     public TimeSpan ShortestOrderlyStop { get; init; } = FenceLadder.ShortestOrderly;
 
-    /// <summary>What an immediate stop gets in any case.</summary>
+    /// <summary>The minimum time that an immediate shutdown gets before SIGKILL.</summary>
     public TimeSpan LastChance { get; init; } = FenceLadder.LastChance;
 
-    /// <summary>Between two rounds of SIGKILL.</summary>
+    /// <summary>The interval between two rounds of SIGKILL.</summary>
     public TimeSpan BetweenKills { get; init; } = FenceLadder.BetweenKills;
 
-    /// <summary>A lease that ended so much before its time ended in time.</summary>
+    /// <summary>A lease that expires at most this early counts as on time.</summary>
     public TimeSpan ExpirySlack { get; init; } = LeaderLoss.ExpirySlack;
 
-    /// <summary>From the decision to kill until every process of the server has been sent SIGKILL.</summary>
+    /// <summary>The longest time from the decision to kill until every server process has been sent SIGKILL.</summary>
     public required TimeSpan LongestBeforeKill { get; init; }
 
-    /// <summary>The guard gives an immediate stop one of so many parts of its margin.</summary>
+    /// <summary>The guard divides its margin by this number to get the timeout of an immediate shutdown.</summary>
     public required int GuardOrderlyShare { get; init; }
 
-    /// <summary>The margin that the guard counts on at least.</summary>
+    /// <summary>The smallest margin that the guard assumes between its deadline and the end of the lease.</summary>
     public required TimeSpan GuardSmallestMargin { get; init; }
 
-    /// <summary>An alarm may come so late after the machine was suspended.</summary>
+    /// <summary>The longest delay of a timer after the host resumes from suspension.</summary>
     public required TimeSpan LatestAlarm { get; init; }
 }

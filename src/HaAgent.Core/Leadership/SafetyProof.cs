@@ -4,15 +4,19 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The steps of the proof in docs/safety.md, evaluated for given times and for the constants of this program.</summary>
+/// <summary>
+/// Evaluates the inequalities of the proof in docs/safety.md for given timing settings and constants.
+/// </summary>
 /// <remarks>
-/// They hold for all times that the rules let through, so a step that does not is a constant that was edited without its
-/// consequences: that program must not lead. Checked before anything is started, and for each change of the times.
+/// The inequalities hold for all valid timing settings. A failure therefore means that a constant was changed unsafely,
+/// and such a build must not become leader. The check runs at startup and after each change of the timing settings.
 /// </remarks>
 public static class SafetyProof
 {
-    /// <summary>The first step that does not hold, for the times in force or those that may come into force; null: all hold.</summary>
-    /// <returns>A sentence that names the constant, the times and the step.</returns>
+    /// <summary>Checks the given timing settings, including short timing that may take effect later.</summary>
+    /// <returns>
+    /// A message that names the settings, the constant and the first failed condition; null if all conditions hold.
+    /// </returns>
     public static string? Problem(HaSettings settings, SafetyConstants constants)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -31,8 +35,8 @@ public static class SafetyProof
             {
                 return string.Create(
                     CultureInfo.InvariantCulture,
-                    $"With {timing} the lease arithmetic of this program does not hold ({constant}: {promise}). "
-                        + $"It could not promise that writing ends before the lease does. Use another version of haagent."
+                    $"With {timing}, a safety condition of this build fails ({constant}: {promise}). "
+                        + $"Writes might continue after the lease expires. Use another version of haagent."
                 );
             }
         }
@@ -40,81 +44,96 @@ public static class SafetyProof
         return null;
     }
 
-    private static IEnumerable<(string Constant, string Promise, bool Holds)> Steps(Timing timing, SafetyConstants c)
+    private static IEnumerable<ProofCondition> Steps(Timing timing, SafetyConstants constants)
+    {
+        var times = constants.Times(Instant.Zero, timing.Ttl);
+        return GetLeaseConditions(timing, times).Concat(GetFencingConditions(timing, times, constants));
+    }
+
+    private static IEnumerable<ProofCondition> GetLeaseConditions(Timing timing, LeaseTimes times)
     {
         var sent = Instant.Zero;
-        var times = c.Times(sent, timing.Ttl);
-        var (ladder, margin) = (times.GuardAt - times.FenceAt, times.LeaseEnd - times.GuardAt);
-
-        yield return (
-            "TimingRule",
-            "loop_wait + 2 * retry_timeout is at most ttl, and each is a second at least",
+        yield return new ProofCondition(
+            "TimingLimits",
+            "loop_wait + 2 * retry_timeout is at most ttl, and each is at least one second",
             timing.LoopWait + (2 * timing.RetryTimeout) <= timing.Ttl
                 && timing.LoopWait >= TimeSpan.FromSeconds(1)
                 && timing.RetryTimeout >= TimeSpan.FromSeconds(1)
         );
-        yield return (
-            "LeaseTimes",
-            "a renewal is sent, then comes the fence, then the guard, then the lease's end",
+        yield return new ProofCondition(
+            nameof(LeaseTimes),
+            "the renewal, the fence, the guard's deadline and the end of the lease occur in this order",
             times.SentAt == sent
                 && sent < times.FenceAt
                 && times.FenceAt < times.GuardAt
                 && times.GuardAt < times.LeaseEnd
         );
-        yield return (
-            "LeaseTimes.ClockRateError",
-            "a thousandth is left for two clocks that do not run alike",
+        yield return new ProofCondition(
+            nameof(LeaseTimes.ClockRateError),
+            "0.1% of ttl is reserved for clock drift",
             times.LeaseEnd - sent <= timing.Ttl * (1 - 0.001)
         );
 
-        var every = times.RenewEvery(timing.LoopWait, timing.RetryTimeout);
-        yield return (
-            "LeaseTimes.RenewEvery",
-            "a renewal is due within loop_wait, and has one whole retry_timeout before the fence",
-            every > TimeSpan.Zero && every <= timing.LoopWait && sent + every + timing.RetryTimeout <= times.FenceAt
-        );
-
-        yield return (
-            "FenceLadder.ShortestOrderly",
-            "an orderly stop is tried at the fence",
-            c.ShortestOrderlyStop < ladder
-        );
-        yield return (
-            "FenceLadder.LastChance",
-            "an immediate stop that begins at half of the ladder has its time before the guard's",
-            c.LastChance <= ladder / 2
-        );
-        yield return (
-            "FenceLadder.BetweenKills",
-            "two rounds of SIGKILL from the guard's instant on end before the lease does",
-            (2 * c.LongestBeforeKill) + c.BetweenKills < margin
-        );
-        yield return (
-            "AlarmThread.Latest",
-            "a fence that comes so late still ends before the lease does, by its last two rungs",
-            times.FenceAt + c.LatestAlarm + c.LastChance + c.LongestBeforeKill < times.LeaseEnd
-        );
-
-        yield return (
-            "LeaseGuard.SmallestMargin",
-            "the guard counts on no more time than there is",
-            c.GuardSmallestMargin <= margin
-        );
-        yield return (
-            "GuardTimes.OrderlyShare",
-            "SIGKILL ends what an immediate stop has left before the lease does",
-            c.GuardOrderlyShare > 1 && (margin / c.GuardOrderlyShare) + c.LongestBeforeKill < margin
-        );
-
-        yield return (
-            "NodeAuthority.Provisional.Margin",
-            "a restarted agent has time for an orderly stop, and to ask the store before",
-            c.ShortestOrderlyStop < c.AdoptionMargin && c.AdoptionMargin < timing.RetryTimeout
-        );
-        yield return (
-            "LeaderLoss.ExpirySlack",
-            "a lease that ends early can be told from one that ends in time",
-            c.ExpirySlack < timing.Ttl
+        var interval = times.RenewEvery(timing.LoopWait, timing.RetryTimeout);
+        yield return new ProofCondition(
+            nameof(LeaseTimes.RenewEvery),
+            "a renewal is due within loop_wait and has a full retry_timeout before the fence",
+            interval > TimeSpan.Zero
+                && interval <= timing.LoopWait
+                && sent + interval + timing.RetryTimeout <= times.FenceAt
         );
     }
+
+    private static IEnumerable<ProofCondition> GetFencingConditions(
+        Timing timing,
+        LeaseTimes times,
+        SafetyConstants constants
+    )
+    {
+        var fenceWindow = times.GuardAt - times.FenceAt;
+        var guardMargin = times.LeaseEnd - times.GuardAt;
+        var killLatency = constants.LongestBeforeKill;
+        yield return new ProofCondition(
+            nameof(constants.ShortestOrderlyStop),
+            "fencing has time to attempt a fast shutdown",
+            constants.ShortestOrderlyStop < fenceWindow
+        );
+        yield return new ProofCondition(
+            nameof(constants.LastChance),
+            "an immediate shutdown that begins halfway through fencing times out before the guard fires",
+            constants.LastChance <= fenceWindow / 2
+        );
+        yield return new ProofCondition(
+            nameof(constants.BetweenKills),
+            "two rounds of SIGKILL fit between the guard's deadline and the end of the lease",
+            (2 * killLatency) + constants.BetweenKills < guardMargin
+        );
+        yield return new ProofCondition(
+            nameof(constants.LatestAlarm),
+            "after a late timer, an immediate shutdown and SIGKILL still finish before the lease expires",
+            times.FenceAt + constants.LatestAlarm + constants.LastChance + killLatency < times.LeaseEnd
+        );
+        yield return new ProofCondition(
+            nameof(constants.GuardSmallestMargin),
+            "the guard does not assume a larger margin than it has",
+            constants.GuardSmallestMargin <= guardMargin
+        );
+        yield return new ProofCondition(
+            nameof(constants.GuardOrderlyShare),
+            "the guard's immediate shutdown and SIGKILL finish before the lease expires",
+            constants.GuardOrderlyShare > 1 && (guardMargin / constants.GuardOrderlyShare) + killLatency < guardMargin
+        );
+        yield return new ProofCondition(
+            nameof(constants.AdoptionMargin),
+            "a restarted agent has time to query the DCS and then to run a fast shutdown",
+            constants.ShortestOrderlyStop < constants.AdoptionMargin && constants.AdoptionMargin < timing.RetryTimeout
+        );
+        yield return new ProofCondition(
+            nameof(constants.ExpirySlack),
+            "an early lease expiry can be distinguished from a regular one",
+            constants.ExpirySlack < timing.Ttl
+        );
+    }
+
+    private readonly record struct ProofCondition(string Constant, string Description, bool Holds);
 }

@@ -3,18 +3,21 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>How late due renewals leave and are answered: the measure of how well the loop is kept from everything else.</summary>
+/// <summary>
+/// Measures the delay and the latency of lease renewals, which show whether other work stalls the loop.
+/// </summary>
 internal sealed class StallMeter(ILogger logger)
 {
     private static readonly TimeSpan Noteworthy = TimeSpan.FromSeconds(1);
 
-    /// <summary>From when a renewal was due until it was sent.</summary>
+    /// <summary>The time from when each renewal was due until it was sent.</summary>
     public DelayHistogram Delays { get; private set; } = DelayHistogram.Empty;
 
-    /// <summary>From when a renewal was sent until the loop knew what came of it, be it that nobody answered.</summary>
+    /// <summary>The time from when each renewal was sent until it completed or timed out.</summary>
     public DelayHistogram Answers { get; private set; } = DelayHistogram.Empty;
 
-    /// <param name="due">When the renewal was to be sent; zero when it was asked for "now".</param>
+    /// <summary>Records that a renewal was sent.</summary>
+    /// <param name="due">When the renewal was due; zero if it was requested immediately.</param>
     public void Sent(Instant due, Instant now, NodeAuthority authority)
     {
         if (authority is not NodeAuthority.Lease || due == Instant.Zero)
@@ -30,6 +33,7 @@ internal sealed class StallMeter(ILogger logger)
         }
     }
 
-    /// <param name="sent">When the renewal was handed to the store's client.</param>
+    /// <summary>Records that a renewal has completed.</summary>
+    /// <param name="sent">When the renewal was passed to the DCS client.</param>
     public void Answered(Instant sent, Instant now) => Answers = Answers.With(now - sent);
 }

@@ -1,34 +1,46 @@
 namespace HaAgent.Core.Leadership;
 
-/// <summary>How many seconds a watchdog device gets when it is fed, so that it resets the host before the lease ends.</summary>
+/// <summary>
+/// Computes the timeout of a watchdog device, so that the device resets the host before the lease expires.
+/// </summary>
 /// <remarks>
-/// <para>A device counts from the moment at which it was fed, and the lease from the moment at which its renewal was sent. So the device never gets
-/// a fixed time, but what is left.</para>
-/// <para>The kernel feeds a device once more, with the time it had last, when the process that has it open is killed. So it is fed often, each time
-/// with less: then that adds no more than <see cref="BetweenFeeds"/>.</para>
-/// <para>Proof in docs/safety.md.</para>
+/// The device counts from its last keepalive, but the lease counts from its last renewal. The timeout is therefore
+/// derived from the remaining lease time at each keepalive.
+/// <para>
+/// When the process that has the device open is killed, the kernel sends one more keepalive with the last timeout.
+/// Keepalives are frequent and their timeouts decrease, so this adds at most <see cref="BetweenFeeds"/>. The proof is
+/// in docs/safety.md.
+/// </para>
 /// </remarks>
 public static class WatchdogTimes
 {
     public static readonly TimeSpan BetweenFeeds = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The device's time ends so long before the lease: twice the pause between two feeds.</summary>
+    /// <summary>
+    /// The device times out at least this long before the lease expires. This is twice the keepalive interval.
+    /// </summary>
     private static readonly TimeSpan Reserve = TimeSpan.FromSeconds(1);
 
-    /// <summary>An agent that cannot renew its lease begins to use the safety margin so long before the reset.</summary>
+    /// <summary>
+    /// An agent that cannot renew its lease starts to use the safety margin this long before the reset.
+    /// </summary>
     private static readonly TimeSpan ShortlyBefore = TimeSpan.FromSeconds(2);
 
-    /// <param name="left">Until the end of the lease.</param>
+    /// <summary>Returns the timeout for the next keepalive.</summary>
+    /// <param name="left">The time until the lease expires.</param>
     /// <param name="margin">
-    /// From the reset to the end of the lease, while renewals succeed. An agent that lives and cannot renew uses it to end PostgreSQL in order.
+    /// The time between the reset and the end of the lease while renewals succeed. A running agent that cannot renew
+    /// uses this time to shut PostgreSQL down.
     /// </param>
-    /// <returns>Whole seconds; below 1: it is too late to feed it, and what it got last counts.</returns>
+    /// <returns>
+    /// Whole seconds. A value below 1 means that it is too late for a keepalive, and the previous timeout stands.
+    /// </returns>
     public static int Seconds(TimeSpan left, TimeSpan margin)
     {
         var (wanted, longest) = (left - margin, left - Reserve);
         return (int)Math.Floor((wanted < ShortlyBefore || wanted > longest ? longest : wanted).TotalSeconds);
     }
 
-    /// <summary>A device that cannot take each number of seconds may be fed with this one.</summary>
+    /// <summary>Whether a timeout is safe. Used for devices that support only certain timeout values.</summary>
     public static bool IsInTime(int seconds, TimeSpan left) => TimeSpan.FromSeconds(seconds) <= left - Reserve;
 }

@@ -10,22 +10,31 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>When the node looks and decides: at each tick, at each wake-up, and at the instants that its authority names.</summary>
+/// <summary>
+/// The HA loop of one node. It runs a cycle at every <c>loop_wait</c> tick, after every wake-up, and at each deadline
+/// of its write authority.
+/// </summary>
 public sealed class Agent : IDisposable
 {
-    /// <summary>A reading is asked for so long before a tick, so that the tick has a fresh one.</summary>
+    /// <summary>A probe starts this long before each tick, so that the tick has a fresh reading.</summary>
     private static readonly TimeSpan ProbeLead = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Shortest sleep, unless something wakes the loop.</summary>
+    /// <summary>The shortest sleep, unless the loop is woken.</summary>
     private static readonly TimeSpan MinimumSleep = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>What goes round in a circle wakes the loop itself: it must leave the thread to timers and answers all the same.</summary>
+    /// <summary>
+    /// The delay after a cycle that did not settle. Such a cycle wakes the loop itself and would starve timers and
+    /// responses.
+    /// </summary>
     private static readonly TimeSpan UnsettledBackoff = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A replica that was told to follow another server takes a moment to stream. Nothing tells of it but a look.</summary>
+    /// <summary>
+    /// How often to probe a replica whose upstream server has changed. There is no notification when it starts to
+    /// stream.
+    /// </summary>
     private static readonly TimeSpan UntilItStreams = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long the first look at the server may take.</summary>
+    /// <summary>The timeout of the first probe at startup.</summary>
     private static readonly TimeSpan FirstProbe = TimeSpan.FromSeconds(3);
 
     private readonly AgentParts _parts;
@@ -50,86 +59,26 @@ public sealed class Agent : IDisposable
         ArgumentNullException.ThrowIfNull(parts);
         _parts = parts;
         _logger = parts.Loggers.CreateLogger("HaAgent.Loop");
-        _node = new(parts.Identity, _wake);
-        _faults = new(parts.Clock, _logger);
-        _background = new(_wake, _faults);
-        _jobs = new(parts.Postgres, parts.Scripts, parts.Settings, parts.Guard, _background, parts.Clock, _logger)
-        {
-            Order = Order,
-        };
-        _ladder = new(parts.Postgres, parts.Guard, parts.Alarms, _logger);
-        _record = new(parts.Record, _node, _background, parts.Clock, _logger);
-        var stall = new StallMeter(_logger);
-        _failsafe = new(parts.Peers, parts.Promises, _node, _background, parts.Clock, _logger);
-        var requests = new RequestEffects(
-            parts.Dcs,
-            parts.Settings,
-            parts.Mailbox,
-            _failsafe,
-            _jobs,
-            _node,
-            _background
-        );
-        var store = new StoreEffects(
-            parts.Dcs,
-            new(parts.Dcs, parts.Postgres),
-            _node,
-            _background,
-            stall,
-            () => Order().GiveTo(parts.Guard),
-            parts.Clock,
-            _logger
-        );
-        var executor = new Executor(
-            store,
-            requests,
-            _failsafe,
-            _jobs,
-            parts.Peers,
-            parts.Postgres,
-            _ladder,
-            parts.Settings,
-            _node,
-            _background,
-            parts.Clock,
-            _logger
-        );
-        var announcer = new Announcer(parts.Scripts, parts.Settings, _node);
-        var upkeep = new UpkeepRunner(
-            parts.Dcs,
-            parts.Postgres,
-            parts.Peers,
-            announcer,
-            _node,
-            _background,
-            parts.Clock,
-            _logger
-        );
-        var times = new TimesInForce(parts, _node, _logger);
-        var sync = new SyncKeeper(parts.Dcs, parts.Postgres, _node, _background, parts.Clock, _logger);
-        var slots = new LogicalSlotKeeper(parts.Postgres, new(parts.Dcs, _logger), _node, _background, _logger);
-        var publisher = new StatusPublisher(parts.Board, parts.Identity, stall, _meter, _faults, parts.Clock);
-        _cycle = new(
-            parts,
-            _node,
-            _jobs,
-            executor,
-            requests,
-            announcer,
-            upkeep,
-            sync,
-            slots,
-            times,
-            publisher,
-            _record,
-            _faults,
-            _logger
-        );
+        _node = new LiveNode(parts.Identity, _wake);
+        _faults = new FaultBarrier(parts.Clock, _logger);
+        _background = new Background(_wake, _faults);
+        var loop = new LoopServices(_node, _background, parts.Clock, _logger);
+        var renewalMeter = new StallMeter(_logger);
+        var handlers = CreateEffectHandlers(loop, renewalMeter);
+        var housekeepers = CreateHousekeepers(loop);
+        _jobs = handlers.Jobs;
+        _failsafe = handlers.Failsafe;
+        _record = housekeepers.NodeRecord;
+        _ladder = new FenceLadder(parts.Postgres, parts.Guard, parts.Alarms, _logger);
+        var executor = new Executor(handlers, _ladder, parts.Settings, loop);
+        var publisher = new StatusPublisher(parts.Board, parts.Identity, renewalMeter, _meter, _faults, parts.Clock);
+        _cycle = new Cycle(parts, handlers, executor, housekeepers, publisher, loop);
+
         _jobs.Changed += _wake.Set;
         _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
         _jobs.Ended += OnJobEnded;
         _jobs.Ended += (job, result, _) =>
-            _faults.Run("the answer to a request", () => requests.OnJobEnded(job, result));
+            _faults.Run("the response to a request", () => handlers.Requests.OnJobEnded(job, result));
         _node.Happened += TellGuardOfRenewal;
         parts.Dcs.Changed += _ => _wake.Set();
         parts.Postgres.Changed += _wake.Set;
@@ -137,36 +86,36 @@ public sealed class Agent : IDisposable
         parts.Guard.Changed += _wake.Set;
     }
 
-    /// <summary>
-    /// Raised on the loop's thread when a chain of turns has come to its wait: this loop is alive. Handlers must be quick.
-    /// </summary>
+    /// <summary>Raised on the loop thread after each cycle, as a sign of life. Handlers must return quickly.</summary>
     public event Action? CycleCompleted;
 
-    /// <summary>Raised on the loop's thread with each event that changes what the node knows, and with what it knows then.</summary>
+    /// <summary>Raised on the loop thread for each event, together with the resulting state.</summary>
     public event Action<NodeEvent, NodeState>? Happened
     {
         add => _node.Happened += value;
         remove => _node.Happened -= value;
     }
 
-    /// <summary>From any thread: run the ending sequence and return from <see cref="RunAsync"/>.</summary>
+    /// <summary>Starts the shutdown sequence, after which <see cref="RunAsync"/> returns. Thread-safe.</summary>
     public void RequestShutdown()
     {
         Volatile.Write(ref _shutdownRequested, true);
         _wake.Set();
     }
 
-    /// <summary>From any thread: another agent uses this node's name. This one ends, and leaves its server as it is.</summary>
+    /// <summary>
+    /// Makes the agent exit without stopping PostgreSQL, because another agent uses this node's name. Thread-safe.
+    /// </summary>
     public void EndForTakenName()
     {
         Volatile.Write(ref _nameIsTaken, true);
         _wake.Set();
     }
 
-    /// <summary>From any thread: something changed that the ports do not tell of.</summary>
+    /// <summary>Wakes the loop after a change that raises no other event. Thread-safe.</summary>
     public void Wake() => _wake.Set();
 
-    /// <summary>Runs on the pump until the node's end.</summary>
+    /// <summary>Runs the loop until the agent exits. Must be called on the event loop.</summary>
     /// <returns>The exit code of the process.</returns>
     public async Task<int> RunAsync()
     {
@@ -192,10 +141,41 @@ public sealed class Agent : IDisposable
 
     public void Dispose() => _jobs.Dispose();
 
-    /// <summary>What is here already: a server that outlived the last agent keeps running, on the deadline that agent left.</summary>
+    private EffectHandlers CreateEffectHandlers(LoopServices loop, StallMeter renewalMeter)
+    {
+        var jobs = new JobRunner(_parts.Postgres, _parts.Scripts, _parts.Settings, _parts.Guard, loop)
+        {
+            Order = Order,
+        };
+        var failsafe = new FailsafeEffects(_parts.Peers, _parts.Promises, _node, _background, _parts.Clock, _logger);
+        var history = new HistoryKeeper(_parts.Dcs, _parts.Postgres);
+        return new EffectHandlers(
+            new StoreEffects(_parts.Dcs, history, renewalMeter, () => Order().GiveTo(_parts.Guard), loop),
+            new RequestEffects(_parts.Dcs, _parts.Settings, _parts.Mailbox, failsafe, jobs, loop),
+            failsafe,
+            jobs,
+            new PeerPoller(_parts.Peers, _parts.Postgres, loop)
+        );
+    }
+
+    private Housekeepers CreateHousekeepers(LoopServices loop)
+    {
+        var callbacks = new Announcer(_parts.Scripts, _parts.Settings, _node);
+        return new Housekeepers(
+            callbacks,
+            new UpkeepRunner(_parts.Dcs, _parts.Postgres, _parts.Peers, callbacks, loop),
+            new SyncKeeper(_parts.Dcs, _parts.Postgres, loop),
+            new LogicalSlotKeeper(_parts.Postgres, new RecreatedSlotReporter(_parts.Dcs, _logger), loop),
+            new NodeRecordKeeper(_parts.Record, loop)
+        );
+    }
+
+    /// <summary>
+    /// Takes over from the previous agent process. A server that is still running keeps the deadline that was set then.
+    /// </summary>
     private async Task AdoptAsync()
     {
-        // A server that does not answer must not use up what is left of a short lease: the store is to be asked too.
+        // Limit the probe to half of the remaining lease, to leave time for the DCS request.
         var predecessor = _parts.Guard.Predecessor;
         var left = predecessor - Now;
         await _parts.Postgres.ProbeAsync(
@@ -266,7 +246,7 @@ public sealed class Agent : IDisposable
             next = Instant.Min(next, Now + pause);
         }
 
-        // What is due already was looked at in this very turn; a decision that names it again must not make the loop spin.
+        // This cycle has already handled everything that was due. Do not spin on a deadline that has passed.
         next = Instant.Max(next, Now + MinimumSleep);
         var probeAt = _nextTick - ProbeLead;
         if (Now < probeAt && probeAt < next)
@@ -282,7 +262,9 @@ public sealed class Agent : IDisposable
         await _wake.SleepAsync(_parts.Alarms, next);
     }
 
-    /// <summary>The next instant at which the authority itself wants a look: a renewal that is due, or the time to fence.</summary>
+    /// <summary>
+    /// Returns the next deadline related to write authority: a renewal, a failsafe request or fencing.
+    /// </summary>
     private Instant AuthorityInstant()
     {
         var memory = _node.State;
@@ -302,11 +284,15 @@ public sealed class Agent : IDisposable
         var consent = FailsafeView.AskAt(seen with { State = memory }) is { } ask ? Ahead(ask) : Instant.Never;
         return Instant.Min(Instant.Min(renewal, consent), Instant.Min(fence, unguarded));
 
-        // What was due when the last turn looked was decided there; what came due since is due at once.
+        // The last iteration handled all deadlines up to its own time. Later deadlines still count, even if they have
+        // passed.
         Instant Ahead(Instant at) => at > seen.At ? at : Instant.Never;
     }
 
-    /// <summary>When a restart is scheduled that the last turn did not find due. The wall clock may be set meanwhile: each tick looks again.</summary>
+    /// <summary>
+    /// Returns the time of a scheduled restart that is not due yet. Each cycle recomputes it, because the wall clock
+    /// may be adjusted.
+    /// </summary>
     private Instant ScheduleInstant() =>
         _cycle.LastView is { } seen && _node.State.ScheduledRestart is { } plan && plan.At > seen.Utc
             ? seen.InstantOf(plan.At)
@@ -325,7 +311,10 @@ public sealed class Agent : IDisposable
         _nextTick = next > now ? next : now + LoopWait;
     }
 
-    /// <summary>A tick that was planned with a longer <c>loop_wait</c> must not let the member key expire.</summary>
+    /// <summary>
+    /// Moves the next tick forward if it was planned with a longer <c>loop_wait</c>, so that the member key does not
+    /// expire.
+    /// </summary>
     private void FollowLoweredLoopWait()
     {
         if (_cycle.LastView?.Settings is { } times && _nextTick - Now > times.LoopWait + times.RetryTimeout)
@@ -344,27 +333,31 @@ public sealed class Agent : IDisposable
 
     private GuardOrder Order()
     {
-        _lastOrder = null; // whatever is given now, the next look at the whole decides again
+        _lastOrder = null; // the next cycle must send its command again
         return GuardOrders.ToBecomeWritable(_cycle.Look());
     }
 
-    /// <summary>With the answer itself: what is decided on the strength of it may take its time, and the guard is not to fire for want of the news.</summary>
+    /// <summary>
+    /// Extends the guard's deadline as soon as a renewal is confirmed. The next cycle may be late, and the guard must
+    /// not fire on a valid lease.
+    /// </summary>
     private void TellGuardOfRenewal(NodeEvent happened, NodeState after)
     {
-        // A picture that shows the key lost is newer than the answer.
-        if (
-            happened is LeaseAnswered { Answer.Outcome: LeaseOutcome.Held }
-            && _cycle.Look() is var view
-            && !view.LeaderIsAnother()
-            && !view.Unlocked()
-            && GuardOrders.For(view) is GuardOrder.Arm order
-        )
+        if (happened is not LeaseAnswered { Answer.Outcome: LeaseOutcome.Held })
+        {
+            return;
+        }
+
+        var view = _cycle.Look();
+
+        // A snapshot that shows the lock as lost is newer than the response.
+        if (!view.LeaderIsAnother() && !view.Unlocked() && GuardOrders.For(view) is GuardOrder.Arm order)
         {
             _lastOrder = order.GiveTo(_parts.Guard) ? order : null;
         }
     }
 
-    /// <summary>Tells the guard only what is new: nothing is written in a turn that changed nothing.</summary>
+    /// <summary>Sends the lease guard its command if the command has changed.</summary>
     private void KeepGuard()
     {
         if (_cycle.LastView is not { } view)
@@ -378,7 +371,8 @@ public sealed class Agent : IDisposable
             return;
         }
 
-        // What was not taken is given again with the next cycle; a change of the guard's state is looked at at once.
+        // A rejected command is sent again in the next cycle. If the guard has fired meanwhile, that cycle starts
+        // immediately.
         _lastOrder = order.GiveTo(_parts.Guard) && order is not GuardOrder.Reset ? order : null;
         if (_parts.Guard.Latest.Fired != view.Guard.Fired)
         {

@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Everything the loop stands on: its ports, its clock, its source of chance.</summary>
+/// <summary>
+/// The dependencies of the HA loop: its interfaces to the outside world, its clocks and its random number generator.
+/// </summary>
 public sealed record AgentParts
 {
     public required NodeIdentity Identity { get; init; }
@@ -23,11 +25,15 @@ public sealed record AgentParts
     public required StatusBoard Board { get; init; }
     public required Mailbox Mailbox { get; init; }
 
-    /// <summary>Suspend-aware: CLOCK_BOOTTIME, or virtual.</summary>
+    /// <summary>
+    /// A monotonic clock that keeps running during suspension: CLOCK_BOOTTIME, or virtual time in tests.
+    /// </summary>
     public required TimeProvider Clock { get; init; }
 
-    /// <summary>The same clock, with timers that fire whatever else the process does.</summary>
-    /// <remarks>What they call must be quick.</remarks>
+    /// <summary>
+    /// The same clock as <see cref="Clock"/>, with timers that fire even if the thread pool is exhausted.
+    /// </summary>
+    /// <remarks>Timer callbacks must return quickly.</remarks>
     public required TimeProvider Alarms { get; init; }
 
     /// <summary>Seeded by the host, which logs the seed.</summary>

@@ -4,7 +4,6 @@ using HaAgent.Core.Effects;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Rules;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -13,44 +12,37 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>One chain of turns: look, decide, act, until there is nothing to do but wait.</summary>
+/// <summary>Runs one cycle of the HA loop: observes, decides and acts until the decision is to wait.</summary>
 internal sealed class Cycle(
     AgentParts parts,
-    LiveNode node,
-    JobRunner jobs,
+    EffectHandlers handlers,
     Executor executor,
-    RequestEffects requests,
-    Announcer announcer,
-    UpkeepRunner upkeep,
-    SyncKeeper sync,
-    LogicalSlotKeeper logicalSlots,
-    TimesInForce times,
+    Housekeepers housekeepers,
     StatusPublisher publisher,
-    NodeRecordKeeper record,
-    FaultBarrier faults,
-    ILogger logger
+    LoopServices loop
 )
 {
-    /// <summary>More turns than this without settling is a fault in the rules.</summary>
+    /// <summary>A cycle that needs more iterations than this indicates a bug in the rules.</summary>
     private const int Bound = 16;
 
     private readonly ILogger _heartbeat = parts.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
-    private readonly KnownLines _known = new(logger);
-    private readonly UnreadableRecordReporter _unreadable = new(logger);
+    private readonly KnownLines _known = new(loop.Logger);
+    private readonly TimesInForce _timing = new(parts, loop.Node, loop.Logger);
+    private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
     private ConfigDocument? _configSeen;
     private (string RuleId, ReasonId Reason) _lastLogged;
     private bool _firingSeen;
     private bool _heartbeatDue;
     private bool _tickDue;
 
-    /// <summary>The view of the last turn; null before the first.</summary>
+    /// <summary>The view of the last iteration; null before the first one.</summary>
     public NodeView? LastView { get; private set; }
 
-    /// <summary>The last chain of turns went round in a circle.</summary>
+    /// <summary>Whether the last cycle reached the iteration limit without deciding to wait.</summary>
     public bool IsUnsettled { get; private set; }
 
-    /// <summary>Runs turns until the decision is to wait.</summary>
-    /// <returns>When to look again even if nothing changes; null: at the next tick.</returns>
+    /// <summary>Runs iterations until the decision is to wait.</summary>
+    /// <returns>When to run again even if nothing changes; null for the next tick.</returns>
     public Instant? Run(bool isTick, Instant nextTick)
     {
         _heartbeatDue |= isTick;
@@ -60,10 +52,10 @@ internal sealed class Cycle(
         for (var turn = 0; turn < Bound; turn++)
         {
             var view = Observe();
-            var ruled = Decider.Decide(view, Decider.Tables, faults);
+            var ruled = Decider.Decide(view, Decider.Tables, loop.Faults);
             chain.Add(ruled.RuleId);
-            faults.Run("the status for the REST API", () => publisher.Publish(view, ruled, nextTick));
-            faults.Run("the log of decisions", () => Journal(view, ruled));
+            loop.Faults.Run("the status for the REST API", () => publisher.Publish(view, ruled, nextTick));
+            loop.Faults.Run("the log of decisions", () => Journal(view, ruled));
             executor.Perform(view, ruled.Decision);
             if (ruled.Decision is Decision.Wait wait)
             {
@@ -71,28 +63,28 @@ internal sealed class Cycle(
                 return wait.Until;
             }
 
-            if (node.ExitCode is not null)
+            if (loop.Node.ExitCode is not null)
             {
                 return null;
             }
         }
 
         IsUnsettled = true;
-        LoopLog.DidNotSettle(logger, Bound, string.Join(" ", chain));
+        LoopLog.DidNotSettle(loop.Logger, Bound, string.Join(" ", chain));
         return Instant.Now(parts.Clock) + TimeSpan.FromSeconds(1);
     }
 
-    /// <summary>Everything known now, as one value. New settings in the store are taken over with it.</summary>
+    /// <summary>Builds a view of the current state. A changed dynamic configuration is applied first.</summary>
     public NodeView Look()
     {
         var dcs = parts.Dcs.Latest;
         if (
             dcs is DcsReading.Answered { Cluster: { Config: { } config } cluster }
             && config != _configSeen
-            && !node.State.RejectsConfigOf(cluster, parts.Identity.Name, Instant.Now(parts.Clock))
+            && !loop.Node.State.RejectsConfigOf(cluster, parts.Identity.Name, Instant.Now(parts.Clock))
         )
         {
-            faults.Run("the dynamic configuration", () => Accept(config));
+            loop.Faults.Run("the dynamic configuration", () => Accept(config));
         }
 
         return new NodeView(
@@ -101,8 +93,8 @@ internal sealed class Cycle(
             dcs,
             parts.Postgres.Latest,
             Effective(parts.Settings.Current),
-            node.State,
-            jobs.Current,
+            loop.Node.State,
+            handlers.Jobs.Current,
             [
                 .. parts
                     .Mailbox.Open()
@@ -118,14 +110,17 @@ internal sealed class Cycle(
     }
 
     /// <summary>
-    /// Short times count when they are in force. Who may not lead at present says so in its tags: the others must not wait for it.
+    /// Applies short timing if it is active, and adds the tags that reflect this node's state. A node that cannot
+    /// become leader publishes <c>nofailover</c>, so that other candidates do not wait for it.
     /// </summary>
     private HaSettings Effective(HaSettings settings)
     {
         settings =
-            node.State.Store.ShortTimes.InForce && settings.Short is { } shorter ? settings.With(shorter) : settings;
-        settings = SyncRelease.Announced(settings, node.State);
-        return !settings.Tags.NoFailover && WhyNotLead.Barred(node.State, settings, parts.Guard.Latest) is not null
+            loop.Node.State.Store.ShortTimes.InForce && settings.Short is { } shorter
+                ? settings.With(shorter)
+                : settings;
+        settings = SyncRelease.Announced(settings, loop.Node.State);
+        return !settings.Tags.NoFailover && WhyNotLead.Barred(loop.Node.State, settings, parts.Guard.Latest) is not null
             ? settings with
             {
                 Tags = settings.Tags.WithNoFailover(),
@@ -133,7 +128,7 @@ internal sealed class Cycle(
             : settings;
     }
 
-    /// <summary>The member key tells how this node ended; it goes away with its lease.</summary>
+    /// <summary>Publishes this node's final state. The member key then expires with its lease.</summary>
     public async Task WriteFinalStatusAsync()
     {
         var view = Look();
@@ -155,28 +150,28 @@ internal sealed class Cycle(
 
     private void StartUpkeep(NodeView view)
     {
-        // Positions are published after the renewal of their tick, not beside it.
+        // Publish positions after the tick's renewal has completed, not concurrently with it.
         if (
             view.State.Leadership.Pending == StoreRequest.None
-            && upkeep.Start(view, DueUpkeep.Due(view, parts.Identity, faults))
+            && housekeepers.Runner.Start(view, DueUpkeep.Due(view, parts.Identity, loop.Faults))
         )
         {
             _tickDue = false;
         }
 
-        faults.Run("the choice of synchronous standbys", () => sync.Start(view));
-        faults.Run("the check of logical slots", () => logicalSlots.Start(view));
+        loop.Faults.Run("the choice of synchronous standbys", () => housekeepers.SyncReplication.Start(view));
+        loop.Faults.Run("the check of logical slots", () => housekeepers.LogicalSlots.Start(view));
     }
 
     private NodeView Observe()
     {
         var view = Look();
-        node.Apply(new Observed(view));
-        faults.Run("the retention of slots", () => node.Apply(new SlotsRetained(SlotsDuty.Retained(view))));
-        view = times.Follow(view with { State = node.State, Settings = Effective(parts.Settings.Current) });
-        faults.Run("the answers to requests", () => requests.Follow(view));
-        faults.Run("the callbacks", () => announcer.Follow(view));
-        faults.Run("the node record", () => record.Follow(view));
+        loop.Node.Apply(new Observed(view));
+        loop.Faults.Run("the retention of slots", () => loop.Node.Apply(new SlotsRetained(SlotsDuty.Retained(view))));
+        view = _timing.Follow(view with { State = loop.Node.State, Settings = Effective(parts.Settings.Current) });
+        loop.Faults.Run("the responses to requests", () => handlers.Requests.Follow(view));
+        loop.Faults.Run("the callbacks", () => housekeepers.Callbacks.Follow(view));
+        loop.Faults.Run("the node record", () => housekeepers.NodeRecord.Follow(view));
         LastView = view;
         return view;
     }
@@ -185,7 +180,7 @@ internal sealed class Cycle(
     {
         if (v.Guard.Fired && !_firingSeen)
         {
-            LoopLog.GuardFired(logger);
+            LoopLog.GuardFired(loop.Logger);
         }
 
         _firingSeen = v.Guard.Fired;
@@ -196,11 +191,11 @@ internal sealed class Cycle(
         if (ruled.Decision is Decision.Fence fence)
         {
             var left = v.Authority is NodeAuthority.None ? TimeSpan.Zero : v.Authority.Until - v.At;
-            LoopLog.Fencing(logger, v.Self, fence.Deadline - v.At, text, ruled.RuleId, left, reason.Id);
+            LoopLog.Fencing(loop.Logger, v.Self, fence.Deadline - v.At, text, ruled.RuleId, left, reason.Id);
         }
         else if (IsNews(ruled))
         {
-            LoopLog.Decided(logger, text, ruled.RuleId, reason.Id);
+            LoopLog.Decided(loop.Logger, text, ruled.RuleId, reason.Id);
         }
 
         if (!IsPassing(ruled))
@@ -216,7 +211,9 @@ internal sealed class Cycle(
         }
     }
 
-    /// <summary>One line per change of mind; renewals and their answers are no change of mind.</summary>
+    /// <summary>
+    /// Whether the decision differs from the last logged one. Routine decisions, such as renewals, are never logged.
+    /// </summary>
     private bool IsNews(Ruled ruled) => !IsPassing(ruled) && _lastLogged != (ruled.RuleId, ruled.Decision.Reason.Id);
 
     private static bool IsPassing(Ruled ruled) =>

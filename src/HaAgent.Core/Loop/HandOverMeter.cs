@@ -6,14 +6,16 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Follows a change of leader through its phases, on either side, by what is seen and decided in each turn.</summary>
+/// <summary>
+/// Measures the phases of a leader change, on the old or the new leader, from the views and decisions.
+/// </summary>
 internal sealed class HandOverMeter
 {
     private ImmutableArray<PhaseOfHandOver> _phases = [];
     private HandOverPhase? _current;
     private Instant _since;
 
-    /// <summary>The last one that came off; empty: none yet.</summary>
+    /// <summary>The phases of the last completed leader change; empty if there was none.</summary>
     public ImmutableArray<PhaseOfHandOver> Last { get; private set; } = [];
 
     public void Look(NodeView v, Decision decision)
@@ -52,11 +54,11 @@ internal sealed class HandOverMeter
             case HandOverPhase.Confirm when v.State.Operation?.DownSince is null:
             case HandOverPhase.Acquire when v.LeaderIsAnother():
             case HandOverPhase.Promote when !v.Running():
-                _current = null; // it did not come off
+                _current = null; // the leader change was aborted
                 break;
             case HandOverPhase.Release when v.State.Leadership.Pending == StoreRequest.None:
             case HandOverPhase.Promote when v.Sql() is { InRecovery: false }:
-                Last = _phases.Add(new(phase, v.At - _since));
+                Last = _phases.Add(new PhaseOfHandOver(phase, v.At - _since));
                 _current = null;
                 break;
         }
@@ -66,7 +68,7 @@ internal sealed class HandOverMeter
 
     private void Next(HandOverPhase phase, Instant at)
     {
-        _phases = _phases.Add(new(_current!.Value, at - _since)); // one is under way
+        _phases = _phases.Add(new PhaseOfHandOver(_current!.Value, at - _since));
         (_current, _since) = (phase, at);
     }
 }

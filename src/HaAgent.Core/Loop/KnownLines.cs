@@ -2,12 +2,14 @@ using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// The lines that Patroni writes beside the text of its cycle, and that tools look for: at the same moments, in its words.
+/// Writes the log lines that Patroni writes in addition to its per-cycle status, with the same text and on the same
+/// occasions, because monitoring tools match them.
 /// </summary>
 internal sealed class KnownLines(ILogger logger)
 {
@@ -38,7 +40,7 @@ internal sealed class KnownLines(ILogger logger)
             case Decision.Wait { Reason.Id: ReasonId.RequestAwaitsSchedule }
                 when v.Cluster?.Failover.ScheduledAt is { } at && at != _awaited:
                 _awaited = at;
-                LoopLog.AwaitingSwitchover(logger, Settings.IsoTime.Text(at), (int)(at - v.Utc).TotalSeconds);
+                LoopLog.AwaitingSwitchover(logger, IsoTime.Text(at), (int)(at - v.Utc).TotalSeconds);
                 break;
             case Decision.Wait { Reason: var reason } when (reason.Id, reason.Facts.Node) != _yieldedTo:
                 YieldTo(v, reason);
@@ -46,7 +48,7 @@ internal sealed class KnownLines(ILogger logger)
         }
     }
 
-    /// <summary>Once for each race and peer: this node looks again every second until somebody leads.</summary>
+    /// <summary>Logs that this node yields to another candidate, once per election and candidate.</summary>
     private void YieldTo(NodeView v, Reason reason)
     {
         var (peer, mine, theirs) = (reason.Facts.Node, reason.Facts.Mine, reason.Facts.Theirs);

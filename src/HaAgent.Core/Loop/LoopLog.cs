@@ -5,11 +5,13 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Log lines about cycles and decisions.</summary>
-/// <remarks>Values that the sentence does not name, such as a reason's id, are fields of the JSON log.</remarks>
+/// <summary>Log messages about cycles and decisions.</summary>
+/// <remarks>
+/// Parameters that a message does not mention, such as a reason ID, appear as fields in the JSON log.
+/// </remarks>
 internal static partial class LoopLog
 {
-    /// <summary>Category of the line that is written each cycle.</summary>
+    /// <summary>The category of the status lines that are written at each tick.</summary>
     public const string HeartbeatCategory = "HaAgent.Heartbeat";
 
     [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "{CycleText}")]
@@ -31,44 +33,45 @@ internal static partial class LoopLog
     [LoggerMessage(
         EventId = 1006,
         Level = LogLevel.Error,
-        Message = "{Turns} turns in one cycle did not settle; the last rules were {Rules}"
+        Message = "The HA loop did not settle after {Iterations} iterations; the rules were {Rules}"
     )]
-    public static partial void DidNotSettle(ILogger logger, int turns, string rules);
+    public static partial void DidNotSettle(ILogger logger, int iterations, string rules);
 
     [LoggerMessage(
         EventId = 1008,
         Level = LogLevel.Information,
-        Message = "Found PostgreSQL running as {Role}; its right to write is decided {Within} from now at the latest (deadline left by a predecessor: {HasPredecessor})"
+        Message = "Found PostgreSQL running as {Role}. It will be fenced unless its leader lock is confirmed within "
+            + "{Within} (deadline inherited from the previous agent: {HasPredecessor})"
     )]
     public static partial void Adopted(ILogger logger, string role, TimeSpan within, bool hasPredecessor);
 
     [LoggerMessage(
         EventId = 1020,
         Level = LogLevel.Warning,
-        Message = "{Asked} is below what every member can keep: {Node} has not said that it can (feature short-ttl). Using {InForce}"
+        Message = "Cannot use {Configured}, because member {Node} does not support it (feature short-ttl). Using {Current}"
     )]
-    public static partial void ShortTimesHindered(ILogger logger, Timing asked, NodeName node, Timing inForce);
+    public static partial void ShortTimesHindered(ILogger logger, Timing configured, NodeName node, Timing current);
 
     [LoggerMessage(
         EventId = 1021,
         Level = LogLevel.Information,
-        Message = "{Asked} comes into force when every member seen has said for {For} s that it can keep it. Until then {InForce}"
+        Message = "{Configured} will take effect after all members have supported it for {Seconds} s. Using {Current}"
     )]
-    public static partial void ShortTimesAwaited(ILogger logger, Timing asked, double @for, Timing inForce);
+    public static partial void ShortTimesAwaited(ILogger logger, Timing configured, double seconds, Timing current);
 
     [LoggerMessage(
         EventId = 1022,
         Level = LogLevel.Information,
-        Message = "{Asked} comes into force when the leader {Leader} uses it. Until then {InForce}"
+        Message = "{Configured} will take effect when the leader {Leader} uses it. Using {Current}"
     )]
-    public static partial void ShortTimesNotLed(ILogger logger, Timing asked, NodeName leader, Timing inForce);
+    public static partial void ShortTimesNotLed(ILogger logger, Timing configured, NodeName leader, Timing current);
 
     [LoggerMessage(
         EventId = 1023,
         Level = LogLevel.Information,
-        Message = "{InForce} is in force: every member seen in the last hour can keep it"
+        Message = "{Current} is now in effect, because every member seen in the last hour supports it"
     )]
-    public static partial void ShortTimesInForce(ILogger logger, Timing inForce);
+    public static partial void ShortTimesInForce(ILogger logger, Timing current);
 
     [LoggerMessage(EventId = 2001, Level = LogLevel.Information, Message = "{Reason} (rule {RuleId})")]
     public static partial void Decided(ILogger logger, string reason, string ruleId, ReasonId reasonId);
@@ -91,7 +94,7 @@ internal static partial class LoopLog
     [LoggerMessage(
         EventId = 2013,
         Level = LogLevel.Error,
-        Message = "The lease guard has fired: its deadline came and this agent had not moved it. PostgreSQL was ended without it"
+        Message = "The lease guard has stopped PostgreSQL, because the agent did not extend its deadline in time"
     )]
     public static partial void GuardFired(ILogger logger);
 

@@ -2,7 +2,7 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Counts decisions and measures cycles and changes of leader, for metrics. Nothing is decided by it.</summary>
+/// <summary>Collects metrics about decisions, cycles and leader changes. No decision depends on them.</summary>
 internal sealed class LoopMeter
 {
     private readonly HandOverMeter _handOver = new();
@@ -20,6 +20,7 @@ internal sealed class LoopMeter
         };
     }
 
+    /// <summary>Records the end of a cycle.</summary>
     /// <param name="took">How long the loop was awake.</param>
     public void CycleEnded(TimeSpan took) => Figures = Figures with { Cycles = Figures.Cycles.With(took) };
 }

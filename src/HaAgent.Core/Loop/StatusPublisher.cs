@@ -10,7 +10,7 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>From a view and its decision to what the REST API answers from.</summary>
+/// <summary>Publishes the status that the REST API serves, built from a view and its decision.</summary>
 internal sealed class StatusPublisher(
     StatusBoard board,
     NodeIdentity identity,
@@ -49,7 +49,9 @@ internal sealed class StatusPublisher(
                     v.Authority is NodeAuthority.Consent || (v.Promised() is not null && v.Cluster?.Leader is null),
                 WithholdsPosition = AbandonedBranch.MustNotBeWaitedFor(v) || Eligibility.MustWithholdPosition(v),
                 ClusterTimeline = v.State.Data.Record.ClusterTimeline,
-                RefusesReaders = PublishedState.RefusesReaders(v with { Dcs = _lastPicture ?? v.Dcs }), // the successor may write on while the store is silent
+
+                // Use the last snapshot during a DCS outage, because the new leader may still be accepting writes.
+                RefusesReaders = PublishedState.RefusesReaders(v with { Dcs = _lastPicture ?? v.Dcs }),
                 AreCommitsDelayed = SyncView.AreCommitsDelayed(v) == true,
                 Settings = v.Settings,
                 Cluster = v.Cluster,
@@ -74,12 +76,15 @@ internal sealed class StatusPublisher(
     }
 
     /// <summary>Health checks depend on the status, so it is published even if a description cannot be made.</summary>
-    private string? Describe(Func<string?> describe) => faults.Evaluate("a status description", describe, null);
+    private string? Describe(Func<string?> describe) =>
+        faults.Evaluate("a status description", describe, fallback: null);
 
     private static string? MayNotLead(NodeView v) =>
         WhyNotLead.Barred(v) is { } barred ? ReasonText.Render(v.Self, barred, paused: false) : null;
 
-    /// <summary>It belongs to one server: the next one, or one that is being promoted, has yet to say what it does.</summary>
+    /// <summary>
+    /// Returns the last known replication state of the running postmaster. A restart or a promotion invalidates it.
+    /// </summary>
     private string? LastReplicationState(NodeView v)
     {
         if (v.Postgres.Process is not ServerProcess.Running { Pid: var pid } || v.State.Server.IsPromotionIssued)
@@ -95,7 +100,9 @@ internal sealed class StatusPublisher(
         return _replication.Pid == pid ? _replication.State : null;
     }
 
-    /// <summary>A loop that publishes nothing for so long speaks for nobody: what <c>/liveness</c> allows a primary.</summary>
+    /// <summary>
+    /// Returns how long a published status stays valid. This matches what <c>/liveness</c> allows a primary.
+    /// </summary>
     private static TimeSpan Validity(HaSettings settings) => settings.Ttl + settings.LoopWait;
 
     private static Instant LeaderUntil(NodeView v)
@@ -105,8 +112,11 @@ internal sealed class StatusPublisher(
             return Instant.Zero;
         }
 
-        return v.State.Leadership is { IsUnbroken: true, Authority.Until: var until } && !v.LeaderIsAnother() ? until
-            : v.Settings.Pause && v.HasKey() ? Instant.Never
-            : Instant.Zero;
+        if (v.State.Leadership.IsUnbroken && !v.LeaderIsAnother())
+        {
+            return v.State.Leadership.Authority.Until;
+        }
+
+        return v.Settings.Pause && v.HasKey() ? Instant.Never : Instant.Zero;
     }
 }

@@ -8,12 +8,16 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Tells the store's client which times are in force, in an order that is safe at each step, and the operator why.</summary>
+/// <summary>
+/// Applies changed timing settings to the write authority, the lease guard and the DCS client in a safe order, and logs
+/// whether short timing is in use.
+/// </summary>
 internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logger)
 {
     private (Timing? Short, NodeName? Because) _told;
 
-    /// <summary>Before a decision: what is decided on may then rely on it.</summary>
+    /// <summary>Applies any change. Called before each decision.</summary>
+    /// <returns>The view, updated with the new deadlines.</returns>
     public NodeView Follow(NodeView v)
     {
         Tell(v);
@@ -26,13 +30,13 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
             return v;
         }
 
-        // As soon as the client knows of a shorter lease the key may hang on it, whether we learn of that or not. So first the
-        // own account, then the guard's, then the client (S1).
+        // Once the DCS client has a shorter ttl, it may move the leader key to a shorter lease, and the response may be
+        // lost. So shorten the write authority and the guard's deadline first, and configure the client last.
         var told = new TimingTold(timing, v.At);
         var retimed = v with { State = v.State.After(told) };
         if (GuardOrders.For(retimed) is GuardOrder.Arm arm && !arm.GiveTo(parts.Guard))
         {
-            return v; // it has fired: the next look sees that, and then there is nothing left to arm for
+            return v; // the guard has fired; the next iteration handles that
         }
 
         node.Apply(told);
@@ -40,7 +44,7 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
         return retimed;
     }
 
-    /// <summary>Once for each reason why times below the peers' minimums are used or not.</summary>
+    /// <summary>Logs why short timing is or is not in use, whenever the reason changes.</summary>
     private void Tell(NodeView v)
     {
         var times = v.State.Store.ShortTimes;
@@ -52,13 +56,11 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
 
         if (!times.InForce && times.Hindrance.IsNobody && (v.Cluster is null || v.Unlocked()))
         {
-            return; // nothing to say yet
+            return; // the reason is not known yet
         }
 
-        NodeName? because =
-            times.InForce ? null
-            : !times.Hindrance.IsNobody ? times.Hindrance
-            : v.LeaderName();
+        var waitingFor = times.Hindrance.IsNobody ? v.LeaderName() : times.Hindrance;
+        NodeName? because = times.InForce ? null : waitingFor;
         if (_told == (asked, because))
         {
             return;
@@ -87,7 +89,10 @@ internal sealed class TimesInForce(AgentParts parts, LiveNode node, ILogger logg
         }
     }
 
-    /// <summary>Deadlines were given out under the longer lease: until they are met or past, the key stays on it.</summary>
+    /// <summary>
+    /// Whether fencing or a job is using a deadline from the longer lease. The key must stay on that lease until it
+    /// ends.
+    /// </summary>
     private static bool MustWait(NodeView v) =>
         v.State.Server.IsBeingFenced || v.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };
 }

@@ -9,7 +9,8 @@ internal sealed partial class UnreadableRecordReporter(ILogger logger)
 {
     private ImmutableArray<UnreadableRecord> _reported = [];
 
-    /// <param name="cluster">Null while the DCS is unavailable.</param>
+    /// <summary>Logs the changes since the last call.</summary>
+    /// <param name="cluster">The snapshot; null while the DCS is unavailable.</param>
     public void Report(ClusterState? cluster)
     {
         if (cluster is null || cluster.Unreadable == _reported)

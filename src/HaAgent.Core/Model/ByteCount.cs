@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>A signed number of bytes, such as a lag.</summary>
+/// <summary>A signed number of bytes, such as a replication lag.</summary>
 public readonly record struct ByteCount(long Value) : IComparable<ByteCount>
 {
     public static readonly ByteCount Zero;

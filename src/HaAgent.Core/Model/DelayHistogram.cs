@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 
 namespace HaAgent.Core.Model;
 
-/// <summary>How often something was how late. Immutable: adding gives a new one, so any thread may read it.</summary>
+/// <summary>An immutable histogram of delays. Any thread may read it.</summary>
 public sealed class DelayHistogram
 {
-    /// <summary>Upper bounds of the classes, ascending, each inclusive; above the last is one more class without a bound.</summary>
+    /// <summary>
+    /// The inclusive upper bounds of the buckets, in ascending order. A final bucket holds longer delays.
+    /// </summary>
     public static readonly ImmutableArray<TimeSpan> Bounds =
     [
         TimeSpan.FromMilliseconds(1),
@@ -28,19 +30,20 @@ public sealed class DelayHistogram
     private DelayHistogram(ImmutableArray<long> counts, TimeSpan sum, TimeSpan worst) =>
         (_counts, Sum, Worst) = (counts, sum, worst);
 
-    /// <summary>All delays together.</summary>
+    /// <summary>The sum of all delays.</summary>
     public TimeSpan Sum { get; }
 
-    /// <summary>The longest delay; zero while there is none.</summary>
+    /// <summary>The longest delay; zero if the histogram is empty.</summary>
     public TimeSpan Worst { get; }
 
     public long Count => _counts.Sum();
 
-    /// <summary>How many were at most as late as the bound of that index.</summary>
+    /// <summary>Returns the number of delays that do not exceed the given bound.</summary>
     /// <param name="bound">An index into <see cref="Bounds"/>.</param>
     public long CountUpTo(int bound) => _counts.Take(bound + 1).Sum();
 
-    /// <param name="delay">A negative one was early, and counts as none.</param>
+    /// <summary>Returns a histogram that also contains the given delay.</summary>
+    /// <param name="delay">A negative delay counts as zero.</param>
     public DelayHistogram With(TimeSpan delay)
     {
         var late = delay > TimeSpan.Zero ? delay : TimeSpan.Zero;

@@ -1,26 +1,32 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>A moment on the agent's suspend-aware clock (CLOCK_BOOTTIME), for measuring and for deadlines.</summary>
+/// <summary>A point in time on the monotonic clock (CLOCK_BOOTTIME), for measurements and deadlines.</summary>
 /// <remarks>
-/// Never wall-clock time: that may jump, and a jump must not extend a lease. Two instants compare only within one boot
-/// of one host. Resolution 100 ns. <see cref="Never"/> is later than all others.
+/// The clock keeps running while the host is suspended. Wall-clock time is not used, because a clock jump must not
+/// extend a lease. Instants are comparable only within one boot of one host. The resolution is 100 ns.
+/// <see cref="Never"/> is later than every other instant.
 /// </remarks>
 public readonly record struct Instant(long Ticks) : IComparable<Instant>
 {
     public static readonly Instant Never = new(long.MaxValue);
     public static readonly Instant Zero;
 
-    /// <summary>The clock's current moment.</summary>
+    /// <summary>Returns the current instant of the given clock.</summary>
     public static Instant Now(TimeProvider clock)
     {
         ArgumentNullException.ThrowIfNull(clock);
         return new(clock.GetElapsedTime(0).Ticks);
     }
 
-    /// <summary>Time from <paramref name="earlier"/> to this; negative when this is the earlier one.</summary>
+    /// <summary>Returns the time from <paramref name="earlier"/> to this instant, which may be negative.</summary>
     public TimeSpan Since(Instant earlier) => new(Ticks - earlier.Ticks);
 
-    /// <summary>How long to wait for it: whole milliseconds, upwards, as timers cut off fractions and would end too early. Zero when it has passed.</summary>
+    /// <summary>
+    /// Returns the timer delay from <paramref name="now"/> to this instant; zero if the instant has passed.
+    /// </summary>
+    /// <remarks>
+    /// The delay is rounded up to whole milliseconds, because timers truncate and would fire too early.
+    /// </remarks>
     public TimeSpan WaitFrom(Instant now) =>
         TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(Since(now).TotalMilliseconds)));
 

@@ -2,7 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace HaAgent.Core.Model;
 
-/// <summary>Promises of the agent's own code, checked in release builds too. A broken one ends the process, fenced.</summary>
+/// <summary>Assertions that are also checked in release builds.</summary>
+/// <remarks>In the lease or fencing code, a failed assertion makes the agent fence PostgreSQL and exit.</remarks>
 public static class Invariant
 {
     public static void Check([DoesNotReturnIf(false)] bool condition, string promise)

@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace HaAgent.Core.Model;
 
-/// <summary>A position in the write-ahead log: a byte offset, written <c>16/B374D848</c>.</summary>
+/// <summary>A log sequence number (LSN): a byte offset in the WAL, written as <c>16/B374D848</c>.</summary>
 /// <remarks>
-/// PostgreSQL documentation, "pg_lsn Type". Zero means "not known": no WAL record starts there.
-/// Positions order history only within one timeline; compare across timelines with <see cref="WalPosition"/>.
+/// See "pg_lsn Type" in the PostgreSQL manual. Zero means unknown, because no WAL record starts there. LSNs are
+/// comparable only within one timeline; use <see cref="WalPosition"/> to compare across timelines.
 /// </remarks>
 public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
 {
@@ -23,7 +23,9 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
     /// </summary>
     public bool IsRecordEnd => Value % PageSize != 0;
 
-    /// <summary>Bytes by which this position is ahead of <paramref name="other"/>; negative when behind.</summary>
+    /// <summary>
+    /// Returns the number of bytes by which this LSN is ahead of <paramref name="other"/>; negative if it is behind.
+    /// </summary>
     public ByteCount AheadOf(Lsn other) => new(unchecked((long)(Value - other.Value)));
 
     public static Lsn Max(Lsn a, Lsn b) => a.Value >= b.Value ? a : b;
@@ -43,7 +45,7 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Value >> 32:X}/{(uint)Value:X}");
 
-    /// <summary>Reads <c>16/B374D848</c>: two hexadecimal halves of up to eight digits.</summary>
+    /// <summary>Parses an LSN such as <c>16/B374D848</c>: two hexadecimal numbers of up to eight digits each.</summary>
     public static bool TryParse([NotNullWhen(true)] string? text, out Lsn lsn)
     {
         lsn = default;

@@ -1,8 +1,8 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>Something that happened to this node. Nothing else changes what the node knows.</summary>
+/// <summary>An event on this node. The node's state changes only by applying events.</summary>
 /// <remarks>
-/// Each is declared in the room that it is about, and holds all that is needed to apply it: no clock is read, and no setting looked up.
-/// So the events of a node, applied again one after the other, lead to the same state.
+/// An event carries all the data needed to apply it, so applying it reads neither the clock nor the settings. Replaying
+/// the same events therefore produces the same state.
 /// </remarks>
 public abstract record NodeEvent;

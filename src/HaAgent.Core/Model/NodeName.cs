@@ -1,23 +1,29 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>The name of a member: its <c>name</c> setting, its key in the store, its <c>application_name</c>.</summary>
-/// <remarks>Compared case-sensitively everywhere but under <c>/sync</c>. Empty means "nobody".</remarks>
+/// <summary>
+/// The name of a member: its <c>name</c> setting, its member key in the DCS and its <c>application_name</c>.
+/// </summary>
+/// <remarks>Names are case-sensitive, except in the <c>/sync</c> key. The empty name means no member.</remarks>
 public readonly record struct NodeName(string Value)
 {
+    /// <summary>The longest identifier that PostgreSQL accepts (<c>NAMEDATALEN - 1</c>).</summary>
+    private const int MaxSlotNameLength = 63;
+
     public static readonly NodeName Nobody = new("");
 
-    /// <summary>Stands for the name in an unreadable record. It is neither empty nor the name of a member.</summary>
-    /// <remarks>A member's name is one segment of its key, so it has no slash.</remarks>
+    /// <summary>The placeholder for the name in an unreadable record. It is not empty and matches no member.</summary>
+    /// <remarks>A member's name is one segment of its DCS key, so it cannot contain a slash.</remarks>
     public static readonly NodeName Unreadable = new("n/a (unreadable)");
 
     public bool IsNobody => string.IsNullOrEmpty(Value);
 
     public override string ToString() => Value ?? "";
 
-    /// <summary>The physical replication slot that a member of this name uses.</summary>
+    /// <summary>Returns the name of the physical replication slot that this member uses.</summary>
     /// <remarks>
-    /// Lower case; <c>-</c> and <c>.</c> become <c>_</c>; any other character outside <c>[a-z0-9_]</c> becomes <c>u</c> and its
-    /// code point in decimal, at least four digits; at most 63 characters.
+    /// The name is converted to lowercase, and <c>-</c> and <c>.</c> become <c>_</c>. Any other character outside
+    /// <c>[a-z0-9_]</c> becomes <c>u</c> followed by its decimal code point, padded to four digits. The result is
+    /// truncated to 63 characters.
     /// </remarks>
     public string SlotName()
     {
@@ -39,6 +45,6 @@ public readonly record struct NodeName(string Value)
             }
         }
 
-        return slot.Length > 63 ? slot.ToString(0, 63) : slot.ToString();
+        return slot.Length > MaxSlotNameLength ? slot.ToString(0, MaxSlotNameLength) : slot.ToString();
     }
 }

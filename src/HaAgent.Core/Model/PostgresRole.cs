@@ -1,22 +1,24 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>The role a member publishes. <see cref="Wire.RoleText"/> spells it.</summary>
+/// <summary>The role that a member publishes. <see cref="Wire.RoleText"/> returns its text.</summary>
 public enum PostgresRole
 {
-    /// <summary>No data directory, or none that works yet.</summary>
+    /// <summary>The member has no usable data directory.</summary>
     Uninitialized,
     Replica,
 
-    /// <summary>A promotion was issued and recovery has not ended yet.</summary>
+    /// <summary>A promotion was issued, but recovery has not ended yet.</summary>
     Promoted,
     Primary,
 
-    /// <summary>Stopped after having been primary.</summary>
+    /// <summary>The server was a primary and is now stopped.</summary>
     Demoted,
     StandbyLeader,
 }
 
-/// <summary>The published state of PostgreSQL; the number is the metric's value and never changes.</summary>
+/// <summary>
+/// The state of PostgreSQL that a member publishes. The numbers are metric values and must not change.
+/// </summary>
 public enum PostgresState
 {
     InitializingNewCluster = 0,
@@ -35,11 +37,13 @@ public enum PostgresState
     StopFailed = 13,
     Crashed = 14,
 
-    /// <summary>It runs as a replica and has left the leader's history: it holds rows that the cluster never had. Patroni has no word for it.</summary>
+    /// <summary>
+    /// The server runs as a replica, but its timeline has diverged from the leader's. Patroni has no such state.
+    /// </summary>
     Diverged = 100,
 }
 
-/// <summary>The texts that peers, the REST API and the CLI use for roles and states.</summary>
+/// <summary>The text of roles and states in member records, the REST API and the CLI.</summary>
 public static class Wire
 {
     public static string RoleText(PostgresRole role) =>

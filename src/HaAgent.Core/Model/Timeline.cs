@@ -1,20 +1,22 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>A timeline id: 1 for a new cluster, one more with each promotion. Zero means "not known".</summary>
-/// <remarks>PostgreSQL documentation, "Timelines".</remarks>
+/// <summary>A timeline ID. A new cluster starts at 1, and each promotion increases it. Zero means unknown.</summary>
+/// <remarks>See "Timelines" in the PostgreSQL manual.</remarks>
 public readonly record struct Timeline(uint Value) : IComparable<Timeline>
 {
     public static readonly Timeline Unknown;
 
-    /// <summary>The highest id that is accepted from outside. Ids up to it leave room for any arithmetic.</summary>
+    /// <summary>The highest ID that is accepted as input. The limit prevents arithmetic overflow.</summary>
     public const uint Limit = 0xFFFFFF;
 
     public bool IsKnown => Value != 0;
 
-    /// <summary><see cref="Unknown"/> unless the number is from 1 to <see cref="Limit"/>.</summary>
+    /// <summary>
+    /// Converts an untrusted number. Returns <see cref="Unknown"/> unless it is between 1 and <see cref="Limit"/>.
+    /// </summary>
     public static Timeline FromInput(long? number) => number is > 0 and <= Limit ? new((uint)number) : Unknown;
 
-    /// <summary>The highest of them; <see cref="Unknown"/> when there is none.</summary>
+    /// <summary>Returns the highest of the timelines; <see cref="Unknown"/> if the list is empty.</summary>
     public static Timeline Max(params ReadOnlySpan<Timeline> timelines)
     {
         var most = Unknown;
@@ -39,7 +41,7 @@ public readonly record struct Timeline(uint Value) : IComparable<Timeline>
     public override string ToString() => FormattableString.Invariant($"{Value}");
 }
 
-/// <summary>Where a server stands: a position on a timeline. Either part may be unknown.</summary>
+/// <summary>An LSN together with its timeline. Either part may be unknown.</summary>
 public readonly record struct WalPosition(Timeline Timeline, Lsn Lsn)
 {
     public static readonly WalPosition Unknown;

@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Pump;
 
-/// <summary>Work that the loop has started and does not await.</summary>
+/// <summary>Tracks tasks that the loop has started and does not await.</summary>
 internal sealed class Background(WakeUp wake, FaultBarrier faults)
 {
     private readonly List<Task> _running = [];
@@ -10,7 +10,9 @@ internal sealed class Background(WakeUp wake, FaultBarrier faults)
     /// <summary>Starts work whose exceptions are only logged.</summary>
     public void RunContained(string activity, Func<Task> work) => Run(faults.RunAsync(activity, work));
 
-    /// <summary>Tracks a task. If it throws, the loop fences PostgreSQL at its next turn and the agent exits.</summary>
+    /// <summary>
+    /// Tracks a task. If it throws, the loop fences PostgreSQL in its next iteration and the agent exits.
+    /// </summary>
     public void Run(Task task)
     {
         if (!task.IsCompletedSuccessfully)
@@ -18,7 +20,7 @@ internal sealed class Background(WakeUp wake, FaultBarrier faults)
             _running.Add(task);
             task.ContinueWith(
                 static (_, state) => ((WakeUp)state!).Set(),
-                wake, // the state given in the next argument
+                state: wake,
                 CancellationToken.None,
                 TaskContinuationOptions.ExecuteSynchronously,
                 TaskScheduler.Default
@@ -26,7 +28,9 @@ internal sealed class Background(WakeUp wake, FaultBarrier faults)
         }
     }
 
-    /// <summary>Rethrows the first fault; what was cancelled has ended as it was asked to.</summary>
+    /// <summary>
+    /// Removes completed tasks and rethrows the exception of a failed one. Canceled tasks are ignored.
+    /// </summary>
     public void ThrowIfFaulted()
     {
         for (var i = _running.Count - 1; i >= 0; i--)

@@ -1,14 +1,17 @@
 namespace HaAgent.Core.Pump;
 
-/// <summary>The pump: everything of the loop runs on the one thread that calls <see cref="Run"/>, in the order it was posted.</summary>
-/// <remarks>The simulator runs the same pump step by step, by <see cref="RunOne"/>, under virtual time.</remarks>
+/// <summary>
+/// A single-threaded event loop. Posted callbacks run in order on the thread that calls <see cref="Run"/>.
+/// </summary>
+/// <remarks>The simulator drives the same event loop in virtual time through <see cref="RunOne"/>.</remarks>
 public class LoopContext : SynchronizationContext, IDisposable
 {
-    // A monitor sleeps at once. What else .NET has to wait with spins first, and that was most of what an idle loop cost.
+    // The queue uses a monitor, which blocks immediately. The other wait primitives of .NET spin first, and that
+    // spinning dominated the CPU time of an idle loop.
     private readonly Queue<(SendOrPostCallback Callback, object? State)> _queue = new();
     private volatile bool _isOver;
 
-    /// <summary>What comes after the end, from work that nobody waited for, is dropped: there is no loop to go on in.</summary>
+    /// <summary>Queues a callback. After disposal, callbacks from abandoned tasks are dropped.</summary>
     public override void Post(SendOrPostCallback d, object? state)
     {
         if (_isOver)
@@ -24,12 +27,14 @@ public class LoopContext : SynchronizationContext, IDisposable
     }
 
     public override void Send(SendOrPostCallback d, object? state) =>
-        throw new NotSupportedException("the pump takes no blocking calls: they would deadlock it");
+        throw new NotSupportedException(
+            "The event loop does not support Send, because a blocking call could deadlock it."
+        );
 
     public override SynchronizationContext CreateCopy() => this;
 
-    /// <summary>Runs <paramref name="main"/> and whatever it awaits on this thread until it has ended.</summary>
-    /// <remarks>An exception of <paramref name="main"/> is rethrown here.</remarks>
+    /// <summary>Runs <paramref name="main"/> and its continuations on the calling thread until it completes.</summary>
+    /// <remarks>An exception from <paramref name="main"/> is rethrown.</remarks>
     public void Run(Func<Task> main)
     {
         ArgumentNullException.ThrowIfNull(main);
@@ -59,7 +64,7 @@ public class LoopContext : SynchronizationContext, IDisposable
         }
     }
 
-    /// <summary>Runs what is posted now and what that posts, until nothing is left.</summary>
+    /// <summary>Runs callbacks until the queue is empty, including callbacks that they post.</summary>
     public void RunPending()
     {
         while (RunOne()) { }
@@ -71,8 +76,8 @@ public class LoopContext : SynchronizationContext, IDisposable
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>Runs the oldest of what is posted, up to its next wait.</summary>
-    /// <returns>False when nothing was posted.</returns>
+    /// <summary>Runs the oldest queued callback.</summary>
+    /// <returns>False if the queue was empty.</returns>
     public bool RunOne()
     {
         (SendOrPostCallback Callback, object? State) work;

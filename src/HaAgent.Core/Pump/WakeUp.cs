@@ -2,10 +2,10 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Pump;
 
-/// <summary>Ends the loop's sleep. Set from any thread; many sets before the loop looks count as one.</summary>
+/// <summary>An auto-reset signal that wakes the loop. Any thread may set it, and repeated calls count as one.</summary>
 /// <remarks>
-/// Whoever sets it, or the timer, posts the sleeper to its pump from its own thread. Nothing here passes through the
-/// thread pool, where it would wait behind whatever fills that: no <c>WhenAny</c>, no <c>Task.Delay</c>.
+/// The thread that sets the signal, or the timer thread, posts the continuation directly to the event loop. The thread
+/// pool may be exhausted, so this class avoids <c>Task.WhenAny</c> and <c>Task.Delay</c>, which depend on it.
 /// </remarks>
 internal sealed class WakeUp
 {
@@ -25,9 +25,9 @@ internal sealed class WakeUp
         toComplete.TrySetResult();
     }
 
-    /// <summary>Sleeps until set or until <paramref name="until"/>.</summary>
-    /// <param name="alarms">Fires its timers whatever else the process does.</param>
-    /// <returns>True when woken.</returns>
+    /// <summary>Sleeps until the signal is set or <paramref name="until"/> passes.</summary>
+    /// <param name="alarms">A clock whose timers fire even if the thread pool is exhausted.</param>
+    /// <returns>True if the signal was set.</returns>
     public async Task<bool> SleepAsync(TimeProvider alarms, Instant until)
     {
         TaskCompletionSource next;
@@ -40,7 +40,7 @@ internal sealed class WakeUp
         if (left > TimeSpan.Zero)
         {
             using var timer = alarms.CreateTimer(
-                static sleeper => ((TaskCompletionSource)sleeper!).TrySetResult(), // given in the next argument
+                static sleeper => ((TaskCompletionSource)sleeper!).TrySetResult(),
                 next,
                 left < Longest ? left : Longest,
                 Timeout.InfiniteTimeSpan
@@ -57,9 +57,9 @@ internal sealed class WakeUp
         }
     }
 
-    // Timers take no longer spans; waking early from a long sleep does no harm.
+    // Timers have a maximum due time. Waking early from a longer sleep is harmless.
     private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
 
-    // Never resumed within Set: its caller has not finished what it set it for.
+    // The continuation must not run inside Set, because the caller of Set may not have finished its update.
     private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

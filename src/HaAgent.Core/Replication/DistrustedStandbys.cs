@@ -20,10 +20,13 @@ public sealed record DistrustedStandbys
     /// <summary>Describes a connection that uses a member's name and is not trusted; null if there is none.</summary>
     public string? Problem { get; private init; }
 
-    /// <summary>Since when a connection streams under the name of a member whose own record denies that.</summary>
+    /// <summary>
+    /// For each member whose record says that it is not streaming: since when a connection has streamed under its name.
+    /// </summary>
     private ImmutableDictionary<string, Instant> DeniedSince { get; init; } =
         ImmutableDictionary.Create<string, Instant>(Comparer);
 
+    /// <summary>Recomputes the distrusted names from a new probe.</summary>
     /// <param name="names">The names to check: the other members and the synchronous standbys.</param>
     internal DistrustedStandbys After(
         SqlReading.Answered sql,
@@ -38,7 +41,7 @@ public sealed record DistrustedStandbys
             var problem = StandbyTrust.Mismatch(sql, name, settings.UseSlots);
             if (problem is null && IsDenied(sql, name, members))
             {
-                // A member publishes its state once in each loop_wait, so its record may merely be late.
+                // A member publishes its state once per loop_wait, so its record may just be out of date.
                 var since = DeniedSince.GetValueOrDefault(name, sql.AskedAt);
                 next = next with { DeniedSince = next.DeniedSince.SetItem(name, since) };
                 problem =

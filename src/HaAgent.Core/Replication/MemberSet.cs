@@ -2,15 +2,15 @@ using System.Numerics;
 
 namespace HaAgent.Core.Replication;
 
-/// <summary>Some of at most 64 members, by their place in one list that is sorted by name.</summary>
-/// <param name="Bits">One for each place, the lowest first.</param>
+/// <summary>A set of up to 64 members, each identified by its index in a list sorted by name.</summary>
+/// <param name="Bits">Bit <c>i</c> is set if the member at index <c>i</c> is in the set.</param>
 public readonly record struct MemberSet(ulong Bits)
 {
     public int Count => BitOperations.PopCount(Bits);
 
     public bool IsEmpty => Bits == 0;
 
-    /// <summary>The member with the first name, alone; empty if there is none.</summary>
+    /// <summary>The set that contains only the member with the lowest index; empty if this set is empty.</summary>
     public MemberSet First => new(Bits & (~Bits + 1));
 
     public static MemberSet operator |(MemberSet a, MemberSet b) => new(a.Bits | b.Bits);
@@ -19,7 +19,7 @@ public readonly record struct MemberSet(ulong Bits)
 
     public static MemberSet operator -(MemberSet a, MemberSet b) => new(a.Bits & ~b.Bits);
 
-    /// <summary>The places, such as <c>{0,2}</c>.</summary>
+    /// <summary>Formats the indexes, for example <c>{0,2}</c>.</summary>
     public override string ToString()
     {
         var bits = Bits;

@@ -5,85 +5,109 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Replication;
 
-/// <summary>What a server knows of its synchronous standbys, besides its last reading. A standby knows only whether its commits would wait.</summary>
+/// <summary>
+/// Tracks which <c>synchronous_standby_names</c> is in effect and which standbys have caught up under it.
+/// </summary>
+/// <remarks>On a standby, only the parameter and <see cref="CommitsWait"/> are tracked.</remarks>
 public sealed record StandbyProgress
 {
     /// <summary>
-    /// So long after a reload the last backend and the last walsender have taken the new names over. Before, a commit may still end under the old ones.
+    /// The time that all backends and WAL senders are assumed to need to process a reload. Until then, a commit may
+    /// complete under the old value.
     /// </summary>
     public static readonly TimeSpan UntilAllHaveReloaded = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The mode is off, or no server was seen yet.</summary>
+    /// <summary>The state while synchronous mode is off or before the server has been probed.</summary>
     internal static StandbyProgress None { get; } = new();
 
-    /// <summary><c>synchronous_standby_names</c> as it was last seen in force; null: it was not seen.</summary>
+    /// <summary>The last observed value of <c>synchronous_standby_names</c>; null before the first probe.</summary>
     public string? Names { get; private init; }
 
-    /// <summary>What <see cref="Names"/> mean.</summary>
+    /// <summary>The parsed form of <see cref="Names"/>.</summary>
     public CommitNames InForce { get; private init; } = CommitNames.Off;
 
-    /// <summary>When the reading was made that showed them first.</summary>
+    /// <summary>The time of the first probe that showed <see cref="Names"/>.</summary>
     public Instant NamesSince { get; private init; }
 
     /// <summary>
-    /// The names that this agent has last written for this primary; null: none yet. They come into force at some time, also after the agent was told that
-    /// they are not.
+    /// The value that this agent last wrote for this primary; null if none. It may still take effect even if the write
+    /// was reported as failed.
     /// </summary>
     public string? NamesWritten { get; private init; }
 
-    /// <summary>All processes of the server have read <see cref="Names"/>. Until then a commit may end under a mixture of old and new ones.</summary>
+    /// <summary>
+    /// Whether all server processes have reloaded <see cref="Names"/>. Until then, a commit may complete under a mix of
+    /// the old and new values.
+    /// </summary>
     public bool AreInForce { get; private init; }
 
     /// <summary>
-    /// Sessions look for standbys when they commit. They began to at some time after there were names: when the checkpointer had read them, which a
-    /// checkpoint can delay for minutes. From then on they do as long as there are any names.
+    /// Whether commits wait for standbys at all. They start to wait only after the checkpointer has reloaded a
+    /// non-empty value, which a checkpoint can delay for minutes. They keep waiting until the value becomes empty.
     /// </summary>
     public bool CommitsWait { get; private init; }
 
-    /// <summary>Everything that was acknowledged under other names lies before this position. Unknown: it is still to be measured.</summary>
+    /// <summary>
+    /// An LSN after every commit that was acknowledged under an earlier value; unknown until it is measured.
+    /// </summary>
     public Lsn SafeAt { get; private init; }
 
-    /// <summary>Standbys that have confirmed everything up to <see cref="SafeAt"/>; by name, whatever its case.</summary>
+    /// <summary>
+    /// The standbys that have confirmed all WAL up to <see cref="SafeAt"/>. Names are case-insensitive.
+    /// </summary>
     public ImmutableHashSet<string> Ready { get; private init; } = NoNames;
 
-    /// <summary>When each standby was last seen to stream from here.</summary>
+    /// <summary>When each standby was last seen streaming from this server.</summary>
     public ImmutableDictionary<string, Instant> StreamedAt { get; private init; } =
         ImmutableDictionary<string, Instant>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>A step is being carried out, or was by then: readings and pictures from before do not show it. Null: none was.</summary>
+    /// <summary>
+    /// When the last step of the synchronous replication plan ended; null if none has. Older probes and snapshots do
+    /// not reflect that step.
+    /// </summary>
     public Instant? SteppedAt { get; private init; }
 
-    /// <summary>A step is being carried out.</summary>
+    /// <summary>Whether a step of the plan is in progress.</summary>
     public bool IsStepping { get; private init; }
 
-    /// <summary><c>/sync</c> as it was when a write of it was begun: until another version is seen, that write has not arrived.</summary>
+    /// <summary>
+    /// The version of <c>/sync</c> that the last write replaces. While a snapshot shows this version, it predates the
+    /// write.
+    /// </summary>
     public DcsVersion? Overwritten { get; private init; }
 
     public DistrustedStandbys Distrusted { get; private init; } = DistrustedStandbys.None;
 
     /// <summary>
-    /// A distrusted name may have acknowledged commits, so <c>/sync</c> must name no standby
-    /// until they have caught up again.
+    /// Whether a distrusted connection may have acknowledged commits. <c>/sync</c> must then list no standby until the
+    /// standbys have caught up again.
     /// </summary>
     public bool MustEmptySync { get; private init; }
 
     private static ImmutableHashSet<string> NoNames { get; } =
         ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>How far each standby has confirmed, and since when it stands there although there is more; by name, whatever its case.</summary>
+    /// <summary>
+    /// The LSN that each standby has confirmed, and since when it has stayed there while behind the primary.
+    /// </summary>
     private ImmutableDictionary<string, (Lsn At, Instant Since)> Moved { get; init; } =
         ImmutableDictionary<string, (Lsn At, Instant Since)>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>It streams, and has confirmed nothing for long although there is more: its host is lost, or it hangs.</summary>
+    /// <summary>
+    /// Whether a connected standby has stopped confirming WAL although it is behind. Its host is down, or it hangs.
+    /// </summary>
     public bool HasStalled(string name) =>
         Moved.TryGetValue(name, out var moved) && LookedAt >= moved.Since + StallsAfter;
 
-    /// <summary>PostgreSQL itself gives such a connection up after <c>wal_sender_timeout</c>, 60 s. Commits that wait for it need not.</summary>
+    /// <summary>
+    /// Shorter than <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the
+    /// connection.
+    /// </summary>
     private static readonly TimeSpan StallsAfter = TimeSpan.FromSeconds(10);
 
     private bool IsOfPrimary { get; init; }
 
-    /// <summary>The reading that was looked at last.</summary>
+    /// <summary>The time of the last probe that was applied.</summary>
     public Instant LookedAt { get; private init; }
 
     internal StandbyProgress Looked(SqlReading.Answered sql)
@@ -140,7 +164,8 @@ public sealed record StandbyProgress
         };
     }
 
-    /// <param name="sync"><c>/sync</c> as it is now; null while the DCS is unreachable.</param>
+    /// <summary>Records the distrusted standbys and discards any progress that depended on them.</summary>
+    /// <param name="sync">The current <c>/sync</c>; null while the DCS is unavailable.</param>
     internal StandbyProgress Distrusts(DistrustedStandbys distrusted, SyncState? sync, NodeName self)
     {
         var voters = sync is { IsActive: true } ? sync.Voters.Add(sync.Leader.Value).Remove(self.Value) : [];
@@ -154,7 +179,10 @@ public sealed record StandbyProgress
         return hasAcknowledged ? progress with { SafeAt = default, Ready = NoNames } : progress;
     }
 
-    /// <summary>Who streams. A server that has just become primary has its standbys yet to come: they count as if they had been there.</summary>
+    /// <summary>
+    /// Returns the standbys that count as streaming. Just after the server becomes primary, this includes all listed
+    /// standbys, which need time to connect.
+    /// </summary>
     private IEnumerable<string> Present(ImmutableDictionary<string, Lsn> confirmed, SqlReading.Answered sql) =>
         IsOfPrimary || sql.InRecovery
             ? confirmed.Keys
@@ -169,8 +197,8 @@ public sealed record StandbyProgress
             : (confirmed, sql.AskedAt);
 
     /// <summary>
-    /// The mode is off, or the server is down. A step that is under way goes on. The standbys of a server that has crashed get the time to come back
-    /// to it.
+    /// Resets the state when synchronous mode is off or the server is down. A step in progress continues. The streaming
+    /// times are kept, so that standbys have time to reconnect after a crash.
     /// </summary>
     internal StandbyProgress Forgotten() =>
         None with
@@ -181,10 +209,14 @@ public sealed record StandbyProgress
             MustEmptySync = MustEmptySync,
         };
 
-    /// <summary>A server was started. If there are names in its files, its checkpointer reads them before it does anything else.</summary>
+    /// <summary>
+    /// Records a server start. The checkpointer reads the configuration first, so commits wait from the beginning.
+    /// </summary>
     internal StandbyProgress Started() => this with { CommitsWait = true };
 
-    /// <summary>The DCS went back, so the version that was last overwritten may be the current one again.</summary>
+    /// <summary>
+    /// Records a DCS rollback, after which the overwritten version of <c>/sync</c> may be current again.
+    /// </summary>
     internal StandbyProgress DcsRolledBack() => this with { Overwritten = null };
 
     internal StandbyProgress Begins(SyncStepBegan began) =>
@@ -204,11 +236,15 @@ public sealed record StandbyProgress
         };
 }
 
-/// <summary>A step of synchronous replication is being carried out.</summary>
-/// <param name="Overwrites">The version of <c>/sync</c> that it writes over; null: it sets the server's names.</param>
-/// <param name="Names">Those of a primary; null: others, or none.</param>
+/// <summary>A step of the synchronous replication plan has started.</summary>
+/// <param name="Overwrites">
+/// The version of <c>/sync</c> that the step replaces; null if the step sets <c>synchronous_standby_names</c>.
+/// </param>
+/// <param name="Names">The value that the step sets on a primary; otherwise null.</param>
 public sealed record SyncStepBegan(DcsVersion? Overwrites, string? Names = null) : NodeEvent;
 
-/// <summary>It was carried out, or has failed.</summary>
-/// <param name="IsWritten">To the store: the picture will show it.</param>
+/// <summary>A step of the synchronous replication plan has succeeded or failed.</summary>
+/// <param name="IsWritten">
+/// Whether the step wrote <c>/sync</c>, so that a later snapshot will show the new version.
+/// </param>
 public sealed record SyncStepEnded(bool IsWritten, Instant At) : NodeEvent;

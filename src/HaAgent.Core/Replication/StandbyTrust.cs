@@ -18,8 +18,10 @@ internal static class StandbyTrust
             !sender.CanAcknowledge || !string.Equals(sender.ApplicationName, name, StringComparison.OrdinalIgnoreCase)
         );
 
-    /// <summary>Checks the replication connections that use a member's name.</summary>
-    /// <returns>A sentence for the operator; null if there is no connection, or if it is the member's own.</returns>
+    /// <summary>Checks that the replication connections under a member's name belong to that member.</summary>
+    /// <returns>
+    /// A description of the problem for the operator; null if there is no connection or it is the member's own.
+    /// </returns>
     public static string? Mismatch(SqlReading.Answered sql, string name, bool useSlots)
     {
         var senders = SendersNamed(sql, name);
@@ -59,7 +61,7 @@ internal static class StandbyTrust
                 };
 
     /// <summary>
-    /// The member's data directory is being replaced, or may lack commits that were acknowledged for it.
+    /// Whether the member's data directory is being replaced or may lack commits that were acknowledged under its name.
     /// </summary>
     public static bool HasOtherData(Member member) =>
         member.IsDataUnverified || member.State == Wire.StateText(PostgresState.CreatingReplica);

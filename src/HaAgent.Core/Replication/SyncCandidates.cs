@@ -6,14 +6,19 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Replication;
 
-/// <summary>Which standbys are fit to be synchronous, seen from the primary that feeds them. Pure.</summary>
+/// <summary>Selects the synchronous standbys of a primary.</summary>
 internal static class SyncCandidates
 {
-    /// <summary>A standby that streams from here, and how far it has confirmed in the sense of <c>synchronous_commit</c>.</summary>
+    /// <summary>
+    /// A streaming standby and the LSN that it has confirmed at the level of <c>synchronous_commit</c>.
+    /// </summary>
     private sealed record Candidate(Member Member, WalSender Sender, Lsn Confirmed);
 
-    /// <summary>Who is to be synchronous, best first. In mode <c>on</c> no more than are wanted.</summary>
-    /// <param name="hasStalled">By the name of a member.</param>
+    /// <summary>
+    /// Returns the names of the standbys that should be synchronous, best first. In mode <c>on</c>, these are at most
+    /// <c>synchronous_node_count</c>.
+    /// </summary>
+    /// <param name="hasStalled">Tests whether the member with the given name has stopped confirming WAL.</param>
     public static ImmutableArray<string> Active(
         SqlReading.Answered sql,
         ClusterState cluster,
@@ -24,7 +29,8 @@ internal static class SyncCandidates
     {
         var fit = WithoutLaggards(Fit(sql, cluster, self), settings.MaximumLag, sql.Position)
             .OrderByDescending(candidate => candidate.Member.Tags.SyncPriority)
-            .ThenByDescending(candidate => candidate.Sender.SyncState, StringComparer.Ordinal) // so whoever is synchronous stays it
+            // "sync" and "quorum" sort before "potential" and "async", so current synchronous standbys are kept.
+            .ThenByDescending(candidate => candidate.Sender.SyncState, StringComparer.Ordinal)
             .ThenByDescending(candidate => candidate.Confirmed.Value)
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
             .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
@@ -36,11 +42,13 @@ internal static class SyncCandidates
         return [.. active.Select(candidate => candidate.Member.Name.Value)];
     }
 
-    /// <summary>By its own record: it runs, and its tags allow it.</summary>
+    /// <summary>
+    /// Whether the member's record shows that it is running and that its tags allow it to be synchronous.
+    /// </summary>
     public static bool MayBeSynchronous(Member member) =>
         member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
 
-    /// <summary>How far each standby that streams from here has confirmed; by name, whatever its case.</summary>
+    /// <summary>Returns the LSN that each streaming standby has confirmed, by case-insensitive name.</summary>
     public static ImmutableDictionary<string, Lsn> Confirmed(SqlReading.Answered sql) =>
         sql
             .WalSenders.Where(sender => sender.CanAcknowledge)
@@ -56,22 +64,25 @@ internal static class SyncCandidates
         var streaming = sql.WalSenders.Where(sender => sender.CanAcknowledge).ToList();
         foreach (var member in cluster.Members)
         {
-            if (
-                member.Name == self
-                || !MayBeSynchronous(member)
-                || SenderOf(streaming, member.Name) is not { } sender
-                || ConfirmedBy(sender, sql) is not { IsKnown: true } confirmed
-                || IsToCascade(streaming, cluster, member, self)
-            )
+            if (member.Name == self || !MayBeSynchronous(member) || SenderOf(streaming, member.Name) is not { } sender)
             {
                 continue;
             }
 
-            yield return new(member, sender, confirmed);
+            var confirmed = ConfirmedBy(sender, sql);
+            if (!confirmed.IsKnown || IsToCascade(streaming, cluster, member, self))
+            {
+                continue;
+            }
+
+            yield return new Candidate(member, sender, confirmed);
         }
     }
 
-    /// <summary>It is to take its WAL from another member that streams from here itself, and will leave for it.</summary>
+    /// <summary>
+    /// Whether the member is about to switch to cascading replication, because its <c>replicatefrom</c> chain leads to
+    /// a standby that streams from this server.
+    /// </summary>
     private static bool IsToCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
     {
         var seen = new HashSet<NodeName> { member.Name };

@@ -4,30 +4,44 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Core.Replication;
 
-/// <summary>What <c>synchronous_standby_names</c> says.</summary>
-/// <param name="Needed">How many of the names must confirm a commit. More than there are: no commit ends.</param>
-/// <param name="Names">Each once, whatever its case, and without the placeholder.</param>
-/// <param name="IsQuorum"><c>ANY n (...)</c>: whichever confirm first. Else the first ones of the list that stream.</param>
+/// <summary>A parsed value of <c>synchronous_standby_names</c>.</summary>
+/// <param name="Needed">
+/// How many standbys must confirm a commit. If this exceeds the number of names, commits block.
+/// </param>
+/// <param name="Names">The standby names, without case-insensitive duplicates and without the placeholder.</param>
+/// <param name="IsQuorum">
+/// True for quorum-based replication (<c>ANY n</c>), false for priority-based replication (<c>FIRST n</c>).
+/// </param>
 public sealed record CommitNames(int Needed, ImmutableArray<string> Names, bool IsQuorum)
 {
-    /// <summary>A commit waits for nobody.</summary>
+    /// <summary>Commits do not wait for any standby.</summary>
     public static readonly CommitNames Off = new(0, [], IsQuorum: false);
 }
 
-/// <summary>The text of <c>synchronous_standby_names</c>, as PostgreSQL reads it (<c>syncrep_gram.y</c>) and as Patroni writes it.</summary>
+/// <summary>
+/// Parses <c>synchronous_standby_names</c> as PostgreSQL does (<c>syncrep_gram.y</c>), and formats it as Patroni does.
+/// </summary>
 public static partial class SyncNames
 {
-    /// <summary>Nobody's name: while it stands alone in the list, no commit ends.</summary>
+    /// <summary>A name that no standby uses. Commits block while it is the only name in the list.</summary>
     public const string Placeholder = "__patroni_strict_sync_replica_placeholder__";
 
-    /// <summary>In quotes, a star, a number or a word. The words <c>any</c> and <c>first</c> are names only in quotes.</summary>
+    /// <summary>
+    /// Matches a quoted name, <c>*</c>, a number or an identifier. The keywords <c>any</c> and <c>first</c> must be
+    /// quoted.
+    /// </summary>
     private const string Name =
         @"(?<name>""(?:[^""]|"""")*""|\*|[0-9]+|(?!(?:any|first)(?![\w$]))[a-z_\u0080-\uffff][a-z0-9_$\u0080-\uffff]*)";
 
     private const string List = Name + @"(?:\s*,\s*" + Name + ")*";
 
-    /// <summary>Reads <c>a</c>, <c>a, b</c>, <c>2 (a, b)</c>, <c>FIRST 2 (a, b)</c> and <c>ANY 1 (a, b)</c>.</summary>
-    /// <returns>Null: PostgreSQL would not take this text. With a star any server may confirm, a member or not: then none of the members is needed.</returns>
+    /// <summary>
+    /// Parses forms such as <c>a</c>, <c>a, b</c>, <c>2 (a, b)</c>, <c>FIRST 2 (a, b)</c> and <c>ANY 1 (a, b)</c>.
+    /// </summary>
+    /// <returns>
+    /// Null if PostgreSQL would reject the text. A list with <c>*</c> yields no required standbys, because any client
+    /// can then confirm a commit.
+    /// </returns>
     public static CommitNames? Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -55,18 +69,19 @@ public static partial class SyncNames
             .Captures.Select(name => Unquoted(name.Value))
             .Distinct(StringComparer.OrdinalIgnoreCase)
             .ToList();
-        return names.Contains("*") // in quotes too
-            ? new(0, [], isQuorum)
-            : new(
+        return names.Contains("*") // a quoted "*" is a wildcard too
+            ? new CommitNames(0, [], isQuorum)
+            : new CommitNames(
                 needed,
                 [.. names.Where(name => !name.Equals(Placeholder, StringComparison.OrdinalIgnoreCase))],
                 isQuorum
             );
     }
 
-    /// <param name="names">Those who are to confirm, in any order.</param>
-    /// <param name="isStrict">Where nobody is to confirm, no commit is to end.</param>
-    /// <returns>Empty: a commit waits for nobody.</returns>
+    /// <summary>Formats a parameter value.</summary>
+    /// <param name="names">The standbys, in any order.</param>
+    /// <param name="isStrict">Whether commits must block if there are no standbys.</param>
+    /// <returns>The value; empty if commits do not wait.</returns>
     public static string Write(CommitNames names, bool isStrict)
     {
         ArgumentNullException.ThrowIfNull(names);
@@ -77,10 +92,13 @@ public static partial class SyncNames
 
         var list = string.Join(',', names.Names.Order(StringComparer.Ordinal).Select(Quoted));
         var needed = names.Needed.ToString(CultureInfo.InvariantCulture);
-        return names.Needed == 0 ? ""
-            : names.IsQuorum ? $"ANY {needed} ({list})"
-            : names is { Needed: 1, Names.Length: 1 } ? list
-            : $"{needed} ({list})";
+        return names switch
+        {
+            { Needed: 0 } => "",
+            { IsQuorum: true } => $"ANY {needed} ({list})",
+            { Needed: 1, Names.Length: 1 } => list,
+            _ => $"{needed} ({list})",
+        };
     }
 
     private static string Quoted(string name) =>

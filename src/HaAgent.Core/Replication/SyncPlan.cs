@@ -1,29 +1,40 @@
 namespace HaAgent.Core.Replication;
 
 /// <summary>
-/// Who may lead after this node, as <c>/sync</c> says it: any member that finds <paramref name="Quorum"/> others of <paramref name="Voters"/> that
-/// are not ahead of it.
+/// The content of <c>/sync</c>, which determines who may succeed this leader: any voter that finds <see cref="Quorum"/>
+/// other voters that are not ahead of it.
 /// </summary>
-/// <param name="Voters">The leader and the standbys that <c>/sync</c> names, without this node.</param>
+/// <param name="Voters">The leader and the standbys listed in <c>/sync</c>, excluding this node.</param>
 public readonly record struct ElectionRule(MemberSet Voters, int Quorum)
 {
-    /// <summary>Only this node itself. That is safe at any time: it has every commit.</summary>
+    /// <summary>Allows only this node to be leader. This is always safe, because this node has every commit.</summary>
     public static ElectionRule OnlyThisNode => default;
 }
 
-/// <summary>Who must have a commit before a client is told of it: PostgreSQL's <c>synchronous_standby_names</c>.</summary>
-/// <param name="Confirmations">How many of <paramref name="Standbys"/> must confirm it. More than there are: no commit ends.</param>
-/// <param name="IsQuorum"><c>ANY n (...)</c>: any of them. Else the first ones of the list.</param>
+/// <summary>
+/// The content of <c>synchronous_standby_names</c>: which standbys must confirm a commit before it is acknowledged.
+/// </summary>
+/// <param name="Confirmations">
+/// How many of <see cref="Standbys"/> must confirm. If this exceeds their number, commits block.
+/// </param>
+/// <param name="IsQuorum">True for <c>ANY n</c>, false for <c>FIRST n</c>.</param>
 public readonly record struct CommitRule(MemberSet Standbys, int Confirmations, bool IsQuorum);
 
-/// <summary>What the plan is made from.</summary>
-/// <param name="IsOurs"><c>/sync</c> names this node as its leader.</param>
-/// <param name="Commit">In force, as the server says.</param>
-/// <param name="Active">Who is to be synchronous. In mode <c>on</c> no more than are wanted.</param>
-/// <param name="Ready">Those of <paramref name="Commit"/> that have flushed everything up to the moment when it came into force.</param>
+/// <summary>The input of <see cref="SyncPlan.Next"/>.</summary>
+/// <param name="IsOurs">Whether <c>/sync</c> names this node as the leader.</param>
+/// <param name="Election">The current content of <c>/sync</c>.</param>
+/// <param name="Commit">The commit quorum in effect on the server.</param>
+/// <param name="Active">
+/// The standbys that should be synchronous. In mode <c>on</c>, these are at most <see cref="Wanted"/>.
+/// </param>
+/// <param name="Ready">
+/// The standbys of <see cref="Commit"/> that have confirmed all WAL written before it took effect.
+/// </param>
 /// <param name="Wanted"><c>synchronous_node_count</c>, at least 1.</param>
-/// <param name="EachConfirms">Mode <c>on</c>: each listed standby has every commit. Else mode <c>quorum</c>.</param>
-/// <param name="IsStrict">Without a standby no commit ends.</param>
+/// <param name="EachConfirms">
+/// True in mode <c>on</c>, where every listed standby has every commit; false in mode <c>quorum</c>.
+/// </param>
+/// <param name="IsStrict">Whether commits must block if there is no standby.</param>
 public readonly record struct SyncSituation(
     bool IsOurs,
     ElectionRule Election,
@@ -35,31 +46,42 @@ public readonly record struct SyncSituation(
     bool IsStrict
 );
 
-/// <summary>One change, to be carried out and seen before the next is planned.</summary>
+/// <summary>
+/// One change to synchronous replication. It must be applied and observed before the next one is planned.
+/// </summary>
 public abstract record SyncStep
 {
     private SyncStep() { }
 
-    /// <summary>Write <c>/sync</c>, with this node as its leader.</summary>
+    /// <summary>Writes <c>/sync</c> with this node as the leader.</summary>
     public sealed record WriteElection(ElectionRule To) : SyncStep;
 
-    /// <summary>Set <c>synchronous_standby_names</c>, and wait until it is in force.</summary>
+    /// <summary>Sets <c>synchronous_standby_names</c> and waits until the value is in effect.</summary>
     public sealed record SetCommit(CommitRule To) : SyncStep;
 }
 
-/// <summary>The next safe step towards what the settings ask for. Pure; asked again after each step.</summary>
-/// <remarks>docs/adr/0020 tells why no step can lose a commit. A test walks through all states of up to five nodes.</remarks>
+/// <summary>Plans changes to <c>/sync</c> and <c>synchronous_standby_names</c>, one safe step at a time.</summary>
+/// <remarks>
+/// docs/adr/0020-one-plan-for-synchronous-replication.md shows why no step can lose a commit. A test checks all states
+/// of up to five nodes.
+/// </remarks>
 public static class SyncPlan
 {
-    /// <summary>Each set of members that can elect a leader has one that holds any commit made under <paramref name="commit"/>.</summary>
+    /// <summary>
+    /// The safety condition: whether every set of members that can elect a leader includes a member that has any given
+    /// commit acknowledged under <paramref name="commit"/>.
+    /// </summary>
     public static bool Overlap(ElectionRule election, CommitRule commit) =>
         election.Voters.IsEmpty || election.Quorum + commit.Confirmations >= (election.Voters | commit.Standbys).Count;
 
     /// <summary>
-    /// The weakest rule that a commit can end under while the server's processes read new names, one after the other: one of them may still have the
-    /// old number, and already count a standby that only the new names list.
+    /// Returns the weakest commit quorum that can apply during a reload. Processes reload one by one, so a process may
+    /// still require the old number of confirmations while it counts a standby that only the new value lists.
     /// </summary>
-    /// <remarks><c>SyncRepGetSyncRecPtr</c> in PostgreSQL's <c>syncrep.c</c>: a process has its own names, and the others' places from the others.</remarks>
+    /// <remarks>
+    /// See <c>SyncRepGetSyncRecPtr</c> in PostgreSQL's <c>syncrep.c</c>: each WAL sender uses its own copy of the
+    /// parameter, but reads the other senders' priorities from shared memory.
+    /// </remarks>
     public static CommitRule During(CommitRule from, CommitRule to) =>
         from == to
             ? to
@@ -69,49 +91,71 @@ public static class SyncPlan
                 Confirmations = Math.Min(from.Confirmations, to.Confirmations),
             };
 
-    /// <summary>The weakest commit rule that is safe under an election rule: for a promotion, a start as primary, and strict mode without standbys.</summary>
+    /// <summary>
+    /// Returns the weakest commit quorum that is safe with the given <c>/sync</c>. Used for a promotion, a start as
+    /// primary, and strict mode without standbys.
+    /// </summary>
     public static CommitRule Under(ElectionRule election, bool isQuorum) =>
         new(election.Voters, election.Voters.Count - election.Quorum, isQuorum && !election.Voters.IsEmpty);
 
-    /// <returns>Null: all is as it should be, or a standby must first catch up.</returns>
+    /// <summary>Returns the next step toward the configured state.</summary>
+    /// <returns>Null if that state is reached, or if a standby must catch up first.</returns>
     public static SyncStep? Next(in SyncSituation s)
     {
         if (!Overlap(s.Election, s.Commit))
         {
-            return new SyncStep.WriteElection(ElectionRule.OnlyThisNode); // somebody edited one of the two
+            // /sync or the parameter was changed outside the agent.
+            return new SyncStep.WriteElection(ElectionRule.OnlyThisNode);
         }
 
         if (!s.IsOurs)
         {
-            return new SyncStep.WriteElection(s.Election); // after a promotion: the same voters, under the new leader's name
+            // After a promotion, keep the voters and record the new leader.
+            return new SyncStep.WriteElection(s.Election);
         }
 
         if (s.Active.IsEmpty && s.IsStrict)
         {
-            // Without voters this is one confirmation by nobody: the placeholder.
-            var hold = new CommitRule(
-                s.Election.Voters,
-                Math.Max(1, s.Election.Voters.Count - s.Election.Quorum),
-                !s.EachConfirms
-            );
-            return hold == s.Commit ? null
-                : Overlap(s.Election, During(s.Commit, hold)) ? new SyncStep.SetCommit(hold)
-                : new SyncStep.WriteElection(ElectionRule.OnlyThisNode);
+            return PlanStrictWithoutStandbys(s);
         }
 
         var needed = s.EachConfirms ? s.Active.Count : Math.Min(s.Wanted, s.Active.Count);
-        var commit = new CommitRule(s.Active, needed, IsQuorum: !s.EachConfirms && needed > 0); // no names have no kind
+        var commit = new CommitRule(s.Active, needed, IsQuorum: !s.EachConfirms && needed > 0);
         var during = During(s.Commit, commit);
         var election = s.EachConfirms ? OfComplete(s, during) : OfQuorum(s, needed, during);
 
-        // In mode on others may take each name in /sync for a standby that has everything. So a quorum goes first.
+        // In mode "on", other members may assume that every standby in /sync has every commit. A quorum left over
+        // from mode "quorum" must therefore be removed first.
         var mustLowerFirst = s.EachConfirms && s.Election.Quorum > 0;
-        return commit != s.Commit && !mustLowerFirst && Overlap(s.Election, during) ? new SyncStep.SetCommit(commit)
-            : election != s.Election ? new SyncStep.WriteElection(election)
-            : null;
+        if (commit != s.Commit && !mustLowerFirst && Overlap(s.Election, during))
+        {
+            return new SyncStep.SetCommit(commit);
+        }
+
+        return election != s.Election ? new SyncStep.WriteElection(election) : null;
     }
 
-    /// <summary>The members that have every commit made before <see cref="SyncSituation.Commit"/> came into force.</summary>
+    /// <summary>Makes commits wait for the standbys in <c>/sync</c>, or for the placeholder if it lists none.</summary>
+    private static SyncStep? PlanStrictWithoutStandbys(in SyncSituation s)
+    {
+        var blocking = new CommitRule(
+            s.Election.Voters,
+            Math.Max(1, s.Election.Voters.Count - s.Election.Quorum),
+            IsQuorum: !s.EachConfirms
+        );
+        if (blocking == s.Commit)
+        {
+            return null;
+        }
+
+        return Overlap(s.Election, During(s.Commit, blocking))
+            ? new SyncStep.SetCommit(blocking)
+            : new SyncStep.WriteElection(ElectionRule.OnlyThisNode);
+    }
+
+    /// <summary>
+    /// Returns the members that have every commit made before <see cref="SyncSituation.Commit"/> took effect.
+    /// </summary>
     private static MemberSet Complete(in SyncSituation s) =>
         s.Election.Quorum == 0 ? s.Election.Voters | s.Ready : s.Ready;
 
@@ -131,11 +175,14 @@ public static class SyncPlan
             return ElectionRule.OnlyThisNode;
         }
 
-        // Without those that are gone if possible. A set too small to elect anybody keeps some of them for one more step.
+        // Prefer to drop all departed voters. If the remaining set is too small to elect a leader, add departed voters
+        // back one by one.
         var voters = s.Active;
         for (var gone = s.Election.Voters - s.Active; ; gone -= gone.First)
         {
-            // For the commits under the names in force, and for those before: either all but a quorum have them, or who elects now could elect before.
+            // The quorum must cover commits under the current and the next parameter value ("later") and older commits
+            // ("earlier"). Older commits are covered if at most a quorum of voters lacks them, or if every set that can
+            // elect now could also elect before.
             var later = Math.Max(
                 (voters | s.Commit.Standbys).Count - s.Commit.Confirmations,
                 (voters | during.Standbys).Count - during.Confirmations
@@ -147,12 +194,12 @@ public static class SyncPlan
             var quorum = Math.Max(Math.Max(later, earlier), voters.Count - needed);
             if (quorum < voters.Count)
             {
-                return new(voters, quorum);
+                return new ElectionRule(voters, quorum);
             }
 
             if (gone.IsEmpty)
             {
-                return s.Election; // nobody is ready yet
+                return s.Election; // no standby has caught up yet
             }
 
             voters |= gone.First;

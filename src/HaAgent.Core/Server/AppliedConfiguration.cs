@@ -1,8 +1,10 @@
 namespace HaAgent.Core.Server;
 
-/// <summary>What the running server was last told to be.</summary>
-/// <param name="SettingsSerial">Counts changes of the effective configuration.</param>
-/// <param name="Starting">It did not take connections yet, so what waits for a restart is not known.</param>
+/// <summary>The configuration that was last applied to the running server.</summary>
+/// <param name="SettingsSerial">A counter that increases with each change of the effective settings.</param>
+/// <param name="Starting">
+/// Whether the server did not accept connections yet, so that the parameters pending a restart are unknown.
+/// </param>
 public sealed record AppliedConfiguration(
     int Pid,
     bool AsPrimary,
@@ -11,6 +13,8 @@ public sealed record AppliedConfiguration(
     bool Starting = false
 )
 {
-    /// <summary>Something else was begun to be told since, and broken off.</summary>
+    /// <summary>
+    /// Whether a later attempt to apply a configuration was started and did not succeed, so that the files may differ.
+    /// </summary>
     public bool IsDoubtful { get; init; }
 }

@@ -2,24 +2,28 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Compares the local data directory with the WAL that this node is known to have had.</summary>
-/// <remarks>docs/adr/0027-write-gate.md.</remarks>
+/// <summary>Detects whether the local data directory has less WAL than this node is known to have had.</summary>
+/// <remarks>See docs/adr/0027-write-gate.md.</remarks>
 public sealed record DataEvidence
 {
-    /// <summary>What the node saves. It is empty until the agent has seen a data directory and the DCS.</summary>
+    /// <summary>
+    /// The record that the node persists. It is empty until the agent has seen a data directory and the DCS.
+    /// </summary>
     public NodeRecord Record { get; private init; } = new();
 
     /// <summary>The end of the local WAL if that is before <see cref="NodeRecord.Reached"/>; otherwise null.</summary>
     public WalPosition? BehindAt { get; private init; }
 
-    /// <summary>When the DCS last raised <see cref="NodeRecord.Reached"/>. An older probe proves nothing.</summary>
+    /// <summary>
+    /// When a position from the DCS last advanced <see cref="NodeRecord.Reached"/>. An older probe proves nothing.
+    /// </summary>
     private Instant RaisedAt { get; init; }
 
     internal static DataEvidence From(NodeRecord record) => new() { Record = record };
 
     internal DataEvidence With(NodeRecord record) => this with { Record = record };
 
-    /// <summary>Notes which copy of the data is in the data directory.</summary>
+    /// <summary>Records which copy of the data is in the data directory.</summary>
     internal DataEvidence WithCopy(string copyId)
     {
         if (copyId.Length == 0 || copyId == Record.CopyId)
@@ -27,12 +31,12 @@ public sealed record DataEvidence
             return this;
         }
 
-        // An operator who replaces newer history has given it up, so the new copy need not reach it.
+        // An operator who replaces a newer history has abandoned it, so the new data need not reach its position.
         var kept = Record.HasNewerHistory ? With(Record with { ClusterTimeline = default }).WithoutPosition() : this;
         return kept.With(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
     }
 
-    /// <summary>Notes a position that the leader has seen this node flush.</summary>
+    /// <summary>Records a position that the leader has seen this node flush.</summary>
     internal DataEvidence WithReportedPosition(WalPosition flushed, Instant at)
     {
         var reached = WalPosition.Max(Record.Reached, flushed);
@@ -40,9 +44,9 @@ public sealed record DataEvidence
     }
 
     /// <summary>Compares the end of the local WAL with the record.</summary>
-    /// <param name="measuredAt">When the end was read; null if the server may have more WAL than that.</param>
+    /// <param name="measuredAt">When <paramref name="end"/> was read; null if the server may have more WAL.</param>
     /// <param name="durable">
-    /// The part of the local WAL that survives a power loss; unknown if none is certain to.
+    /// The LSN up to which the local WAL survives a power loss; unknown if that is not certain.
     /// </param>
     internal DataEvidence WithWalEnd(WalPosition end, Instant? measuredAt, Lsn durable)
     {
@@ -51,7 +55,7 @@ public sealed record DataEvidence
             return this;
         }
 
-        // A newer timeline was begun by a later leader, and has replaced whatever is missing.
+        // A newer timeline was started by a later leader and supersedes any missing WAL.
         if (end.Timeline > Record.Reached.Timeline || end.Lsn >= Record.Reached.Lsn)
         {
             var reached = durable.IsRecordEnd
@@ -64,7 +68,7 @@ public sealed record DataEvidence
         return isProven ? With(Record with { IsUnverified = true }) with { BehindAt = end } : this;
     }
 
-    /// <summary>The recorded position is on a timeline that the cluster has abandoned.</summary>
+    /// <summary>Forgets the recorded position, because it is on a timeline that the cluster has abandoned.</summary>
     internal DataEvidence WithoutPosition() => With(Record with { Reached = default }) with { BehindAt = null };
 
     internal DataEvidence Rewound() => With(Record with { IsUnverified = true }).WithoutPosition();

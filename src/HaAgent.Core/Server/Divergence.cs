@@ -2,37 +2,40 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Has the local history left the leader's? Pure; the facts are in <see cref="DivergenceFacts"/>.</summary>
+/// <summary>
+/// Decides from <see cref="DivergenceFacts"/> whether the local timeline has diverged from the leader's history.
+/// </summary>
 internal static class Divergence
 {
     /// <summary>
-    /// Both servers have begun a timeline of the same number. pg_rewind would find nothing to do, so only a new copy helps. Agents of this
-    /// kind never use a number twice (S7); another tool, or somebody's hand, may.
+    /// Whether both servers have independently started a timeline with the same ID. pg_rewind would find nothing to do,
+    /// so the replica must be reinitialized. HaAgent never reuses an ID (S7 in docs/invariants.md), but another tool or
+    /// a manual promotion can.
     /// </summary>
-    /// <param name="wroteOn">Of a standby: the timeline on which it last was primary; unknown if it has streamed since.</param>
+    /// <param name="wroteOn">
+    /// For a standby, the timeline on which it was last primary; unknown if it has streamed since.
+    /// </param>
     public static bool IsForkOfOneNumber(DivergenceFacts facts, Timeline wroteOn) =>
         !facts.LeaderInRecovery
         && facts.LeaderTimeline.IsKnown
         && !(facts.IsSameTimeline ?? !WroteOnLeaders(facts, wroteOn));
 
     /// <summary>
-    /// No WAL is left that would tell. But the local server was primary on the very timeline on which another is primary now, and a promotion
-    /// always begins a new one. One that is on a later timeline by now has begun that itself: pg_rewind knows what to do.
+    /// The fallback if no WAL is left to compare: whether the local server was primary on the leader's current timeline
+    /// ID. Every promotion starts a new timeline, so two primaries on one ID imply a collision. A local server that has
+    /// since moved to a later timeline is excluded, because pg_rewind can handle it.
     /// </summary>
     private static bool WroteOnLeaders(DivergenceFacts facts, Timeline wroteOn) =>
         facts.Unknown.Length == 0
         && !(facts.Local.Timeline > facts.LeaderTimeline)
         && (facts.LocalInRecovery ? wroteOn : facts.Local.Timeline) == facts.LeaderTimeline;
 
-    /// <returns>True: it has, a rewind or a new copy is needed. False: it has not. Null: it cannot be told (S6).</returns>
+    /// <summary>Decides whether the local server has diverged and needs a rewind or a reinitialization.</summary>
+    /// <returns>Null if the facts are insufficient.</returns>
     public static bool? Judge(DivergenceFacts facts)
     {
-        if (
-            facts.Unknown.Length > 0
-            || facts.LeaderInRecovery
-            || !facts.LeaderTimeline.IsKnown
-            || !facts.Local.Timeline.IsKnown
-        )
+        var isLeaderTimelineKnown = !facts.LeaderInRecovery && facts.LeaderTimeline.IsKnown;
+        if (facts.Unknown.Length > 0 || !isLeaderTimelineKnown || !facts.Local.Timeline.IsKnown)
         {
             return null;
         }
@@ -56,7 +59,7 @@ internal static class Divergence
             }
         }
 
-        // The leader's history does not know our timeline at all.
+        // The local timeline is not in the leader's history.
         return true;
     }
 
@@ -67,10 +70,13 @@ internal static class Divergence
             return facts.Local.Lsn > switchPoint;
         }
 
-        // A clean shutdown leaves one record after the last data. A directory that ends before the switch point is an
-        // older copy of the same timeline.
-        return facts.Local.Lsn >= switchPoint ? true
-            : facts.LocalEndOfCheckpoint.IsKnown ? facts.LocalEndOfCheckpoint > switchPoint
-            : null;
+        // The local LSN is the start of the shutdown checkpoint, which is the last record after a clean shutdown.
+        if (facts.Local.Lsn >= switchPoint)
+        {
+            return true;
+        }
+
+        // If that record ends at or before the switch point, the local WAL is a prefix of the leader's.
+        return facts.LocalEndOfCheckpoint.IsKnown ? facts.LocalEndOfCheckpoint > switchPoint : null;
     }
 }

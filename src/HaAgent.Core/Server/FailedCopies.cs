@@ -2,16 +2,20 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>
-/// The copies that have failed in a row. Each may have cost the source a whole copy, so the wait before the next one doubles, up to ten minutes.
-/// A try that failed at once has cost nothing. It is repeated soon, and it leaves the wait that earlier tries have built up as it is.
-/// </summary>
-/// <param name="Leader">Who led the cluster at the last one.</param>
-/// <param name="Backoff">The wait that the costly tries have built up.</param>
-/// <param name="Wait">The wait after the last try. It is shorter when that try has cost little.</param>
+/// <summary>The backoff after consecutive failed attempts to create a replica.</summary>
+/// <param name="Count">The number of consecutive failures.</param>
+/// <param name="Leader">The leader at the time of the last failure.</param>
+/// <param name="Backoff">The longest delay reached so far.</param>
+/// <param name="Wait">
+/// The delay after the last failure. It is shorter than the backoff if that attempt failed quickly.
+/// </param>
+/// <remarks>
+/// Each attempt may cost the source a full base backup, so the delay doubles, up to ten minutes. An attempt that fails
+/// quickly costs little. It is retried soon and does not change the backoff.
+/// </remarks>
 public readonly record struct FailedCopies(int Count, NodeName Leader, TimeSpan Backoff, TimeSpan Wait)
 {
-    /// <summary>A source has had enough rest when it was left alone ten times as long as it was used.</summary>
+    /// <summary>The delay is at most this multiple of the duration of the failed attempt.</summary>
     private const int RestPerTry = 10;
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(10);
@@ -28,7 +32,10 @@ public readonly record struct FailedCopies(int Count, NodeName Leader, TimeSpan 
         return new(Count + 1, leader, wait > Backoff ? wait : Backoff, wait);
     }
 
-    /// <summary>How long the next copy waits after the last failure: one <c>loop_wait</c> at least, and no longer when another member leads now.</summary>
+    /// <summary>
+    /// Returns the delay before the next attempt: at least <c>loop_wait</c>, and exactly that if the leader has
+    /// changed.
+    /// </summary>
     public TimeSpan WaitUnder(NodeName leader, TimeSpan loopWait) =>
         leader == Leader && Wait > loopWait ? Wait : loopWait;
 }

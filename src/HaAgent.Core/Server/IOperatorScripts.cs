@@ -3,19 +3,29 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Programs of the operator's own. Whatever they do, nothing here throws for it or waits in the caller's way.</summary>
+/// <summary>
+/// Runs the operator's callbacks and scripts. A failing or hanging script neither throws nor blocks the caller.
+/// </summary>
 public interface IOperatorScripts
 {
-    /// <summary>Has a script told, after all that was told before. Returns at once.</summary>
-    /// <param name="command">Program and arguments; empty: nobody wants to hear it, but what it puts an end to is not told any more.</param>
-    /// <param name="limit">How long the script may take.</param>
+    /// <summary>
+    /// Queues a callback and returns immediately. Callbacks run in the order in which they were queued.
+    /// </summary>
+    /// <param name="command">
+    /// The executable and its arguments. If it is empty, nothing runs, but queued callbacks that this one supersedes
+    /// are still dropped.
+    /// </param>
+    /// <param name="limit">How long the callback may run.</param>
     void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit);
 
-    /// <summary>Runs a script to its end, never beside an earlier run of its own. Past <paramref name="limit"/> it is killed.</summary>
-    /// <param name="name">The setting that names it.</param>
-    /// <returns>Done when its exit code was 0.</returns>
+    /// <summary>
+    /// Runs a script to completion, but never concurrently with an earlier run of the same script. The script is killed
+    /// after <paramref name="limit"/>.
+    /// </summary>
+    /// <param name="name">The name of the setting that configures the script.</param>
+    /// <returns>Success if the exit code was 0.</returns>
     /// <exception cref="OperationCanceledException">
-    /// <paramref name="calledOff"/> was signalled. The script is being killed, and that is not waited for.
+    /// The token was canceled. The script is being killed and may not have exited yet.
     /// </exception>
     Task<StepResult> RunAsync(string name, ImmutableArray<string> command, TimeSpan limit, CancellationToken calledOff);
 }

@@ -5,124 +5,189 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>The local PostgreSQL. It holds no policy: it looks, and does the one thing it is asked to do.</summary>
+/// <summary>Observes and controls the local PostgreSQL server. It makes no decisions of its own.</summary>
 /// <remarks>
-/// No method throws for an expected failure. Methods that take <c>stop</c> end child processes as a tree when it is signalled
-/// and throw <see cref="OperationCanceledException"/>. Nothing here may block the caller's thread on disk or SQL.
+/// Expected failures are returned, not thrown. Canceling a call terminates its child processes and their descendants,
+/// and throws <see cref="OperationCanceledException"/>. No member blocks the calling thread on disk I/O or SQL.
+/// Deadlines are on the monotonic clock.
 /// </remarks>
 public interface IPostgresServer : IAsyncDisposable
 {
-    /// <summary>The newest reading, without waiting.</summary>
+    /// <summary>The result of the most recent probe. Never blocks.</summary>
     PostgresReading Latest { get; }
 
-    /// <summary>Raised on any thread when a reading differs in more than its date: process gone, role changed, ...</summary>
+    /// <summary>
+    /// Raised on an arbitrary thread when a reading changes in more than its timestamp, for example when the postmaster
+    /// exits or the role changes.
+    /// </summary>
     event Action? Changed;
 
-    /// <summary>Starts a probe unless one is in flight. It posts to <see cref="Latest"/>.</summary>
+    /// <summary>Starts a probe unless one is running. The result appears in <see cref="Latest"/>.</summary>
     void ProbeSoon();
 
-    /// <summary>A reading measured after the call; shared by all who ask meanwhile. Without an answer in time its SQL part is unknown.</summary>
+    /// <summary>Returns a reading taken after this call began. Concurrent callers share one probe.</summary>
+    /// <returns>
+    /// A reading with <see cref="SqlReading.Unknown"/> if the server does not respond before the deadline.
+    /// </returns>
     Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>Creates the cluster: initdb with the configured options. Leaves nothing behind on failure but a moved-aside directory.</summary>
+    /// <summary>
+    /// Creates a new cluster by running initdb or the configured bootstrap method. On failure, at most a renamed data
+    /// directory is left behind.
+    /// </summary>
     Task<StepResult> InitializeAsync(CancellationToken stop);
 
-    /// <summary>After the first start: the configured superuser, replication and rewind users, and the post_bootstrap command.</summary>
+    /// <summary>
+    /// Completes a bootstrap after the first start: creates the superuser and the replication and rewind users, and
+    /// runs <c>post_bootstrap</c>.
+    /// </summary>
     Task<StepResult> FinishInitializeAsync(CancellationToken stop);
 
-    /// <summary>Writes the configuration and starts the postmaster, not as a child of the agent. Ends when it accepts connections or failed.</summary>
-    /// <param name="plan">As what, and whom to follow.</param>
-    /// <param name="notAfter">Compared with the clock immediately before the process is created: later means <see cref="StartOutcome.TooLate"/>.</param>
-    /// <param name="timeout">How long to wait for readiness; past it the outcome is <see cref="StartOutcome.StillStarting"/>.</param>
+    /// <summary>
+    /// Writes the configuration and starts the postmaster, detached from the agent. Completes when the server accepts
+    /// connections, fails or times out.
+    /// </summary>
+    /// <param name="plan">The role and the upstream server.</param>
+    /// <param name="notAfter">
+    /// Checked immediately before the process is created. If it has passed, the outcome is
+    /// <see cref="StartOutcome.TooLate"/>.
+    /// </param>
+    /// <param name="timeout">
+    /// How long to wait for connections to be accepted. After that, the outcome is
+    /// <see cref="StartOutcome.StillStarting"/>.
+    /// </param>
     Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop);
 
-    /// <summary>Signals the postmaster; false when there is none. A single-user process is never signalled.</summary>
+    /// <summary>Sends a shutdown signal to the postmaster. A single-user backend is never signaled.</summary>
+    /// <returns>False if there is no postmaster.</returns>
     bool Signal(StopMode mode);
 
-    /// <summary>The last rung: stops the postmaster where it stands, kills every process of the data directory, then the postmaster.</summary>
+    /// <summary>
+    /// The last step of fencing: suspends the postmaster, sends SIGKILL to every other process of the data directory,
+    /// and then kills the postmaster.
+    /// </summary>
     void Kill();
 
-    /// <summary>True as soon as no postmaster of this data directory exists.</summary>
+    /// <summary>Waits until the data directory has no postmaster.</summary>
+    /// <returns>False if the deadline passes first.</returns>
     Task<bool> WaitForExitAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>True as soon as no client backend is left (or no postmaster); seen in /proc, not by SQL.</summary>
+    /// <summary>
+    /// Waits until no client backend or no postmaster is left. It reads <c>/proc</c> and uses no SQL.
+    /// </summary>
+    /// <returns>False if the deadline passes first.</returns>
     Task<bool> WaitForNoClientBackendsAsync(Instant notAfter, CancellationToken stop);
 
-    /// <summary>True as soon as the control file says one of <paramref name="states"/>; false at the deadline or when the process ended in another state.</summary>
+    /// <summary>Waits until <c>pg_control</c> shows one of <paramref name="states"/>.</summary>
+    /// <returns>False if the deadline passes first, or if the postmaster exits in another state.</returns>
     Task<bool> WaitForControlStateAsync(ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop);
 
-    /// <summary>What a stop under way waits for, in words for the operator. Never empty.</summary>
+    /// <summary>Describes what a shutdown in progress is waiting for.</summary>
+    /// <returns>Text for the operator; never empty.</returns>
     Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop);
 
     /// <summary>
-    /// Ends the connections to replicas that take nothing any more, where a stop under way waits for them. PostgreSQL itself would wait for
-    /// <c>wal_sender_timeout</c>, and nobody could write meanwhile. Takes a few seconds.
+    /// Terminates WAL senders that block a shutdown because their standbys have stopped receiving. Takes a few seconds.
     /// </summary>
+    /// <remarks>
+    /// PostgreSQL itself would wait for <c>wal_sender_timeout</c>, and the cluster would accept no writes during that
+    /// time.
+    /// </remarks>
     Task EndHungWalSendersAsync(CancellationToken stop);
 
-    /// <summary>The facts of the control file and of the last records that a hand-over and a rewind need. Null when unreadable.</summary>
+    /// <summary>
+    /// Reads the data from <c>pg_control</c> and the last WAL records that a handover or a rewind needs.
+    /// </summary>
+    /// <returns>Null if the data cannot be read.</returns>
     Task<ControlFacts?> ReadControlAsync(CancellationToken stop);
 
     /// <summary>
-    /// Issues the promotion, and returns when it has begun or after 2 s; the end of recovery is seen by <see cref="WaitForControlStateAsync"/>.
+    /// Requests a promotion and returns when it has begun, or after 2 s. Use <see cref="WaitForControlStateAsync"/> to
+    /// wait for the end of recovery.
     /// </summary>
-    /// <param name="next">The number of the timeline that begins with it: all between this server's and this one are taken by others.</param>
+    /// <param name="next">
+    /// The ID of the new timeline. The IDs between the server's current timeline and this one are skipped, because
+    /// other servers have used them.
+    /// </param>
     Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop);
 
+    /// <summary>Runs <c>CHECKPOINT</c>. The step fails if it takes longer than <paramref name="timeout"/>.</summary>
     Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop);
 
     /// <summary>
-    /// Makes a copy of the cluster by the configured methods, in their order, until one succeeds. Leaves an empty directory when all have failed.
+    /// Creates a replica by trying the configured methods in order until one succeeds. If all fail, the data directory
+    /// is left empty.
     /// </summary>
     Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop);
 
-    /// <summary>What <paramref name="leader"/> says of its timelines, and where this server stands. No judgement.</summary>
+    /// <summary>
+    /// Collects the timeline history of <paramref name="leader"/> and the local WAL position for a divergence check.
+    /// </summary>
     Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop);
 
     /// <summary>Queries every host of a standby cluster's source, then reads the end of the local WAL.</summary>
     Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop);
 
     /// <summary>
-    /// Copies the local WAL that the leader lacks out of the data directory. Safe to repeat, and safe beside a running
-    /// standby. <see cref="RewindAsync"/> does this by itself.
+    /// Copies the local WAL that the leader lacks out of the data directory. The call is idempotent and is safe while a
+    /// standby runs. <see cref="RewindAsync"/> does this automatically.
     /// </summary>
-    /// <param name="facts">From <see cref="CompareAsync"/>.</param>
-    /// <returns>Not done only if the save failed and <c>haagent.diverged_wal.required</c> is on.</returns>
+    /// <param name="facts">The result of <see cref="CompareAsync"/>.</param>
+    /// <returns>Failure only if the WAL could not be saved and <c>haagent.diverged_wal.required</c> is on.</returns>
     Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop);
 
     /// <summary>
-    /// Makes a server that does not run ready for pg_rewind, by itself: one that crashed recovers first, which may take hours.
+    /// Prepares a stopped server for pg_rewind without contacting the leader. A crashed server first runs crash
+    /// recovery, which may take hours.
     /// </summary>
-    /// <returns>Why it cannot be rewound; null when it can.</returns>
+    /// <returns>The reason why the server cannot be rewound; null if it can.</returns>
     Task<RewindResult?> PrepareRewindAsync(CancellationToken stop);
 
-    /// <summary>pg_rewind from <paramref name="leader"/>, after whatever <see cref="PrepareRewindAsync"/> has left to do.</summary>
+    /// <summary>
+    /// Runs pg_rewind against <paramref name="leader"/>, after any steps of <see cref="PrepareRewindAsync"/> that are
+    /// still needed.
+    /// </summary>
     Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop);
 
-    /// <summary>Removes the data directory, or moves it aside to <c>.failed</c> when a server in it ever accepted connections.</summary>
+    /// <summary>
+    /// Removes the data directory. If a server in it has ever accepted connections, renames it with the suffix
+    /// <c>.failed</c> instead.
+    /// </summary>
     Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken stop);
 
-    /// <summary>Makes configuration and recovery settings what they should be; reloads a running server if anything differs.</summary>
+    /// <summary>
+    /// Writes the configuration and recovery settings, and reloads a running server if anything changed.
+    /// </summary>
     Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken stop);
 
     /// <summary>
-    /// Sets <c>synchronous_standby_names</c> of a running server, over the operator's own value, and waits until it is in force. It stays through
-    /// restarts as a primary. It ends with the synchronous mode: the next <see cref="ApplyAsync"/> gives the operator's own value again.
+    /// Sets <c>synchronous_standby_names</c> on the running server and waits until the value is in effect. The value
+    /// overrides the operator's setting and persists across restarts as primary. Once synchronous mode is off,
+    /// <see cref="ApplyAsync"/> restores the operator's setting.
     /// </summary>
-    /// <param name="names">Empty: a commit waits for nobody.</param>
-    /// <returns>Not done: it may come into force later, or <c>ALTER SYSTEM</c> has set another value. A reading tells what is in force.</returns>
-    /// <remarks>A standby has a placeholder from its start on, and gets its names right before its promotion: so its first commit waits already.</remarks>
+    /// <param name="names">The parameter value; empty for asynchronous commits.</param>
+    /// <returns>
+    /// Failure if the value is not in effect. It may take effect later, or <c>ALTER SYSTEM</c> may override it; the
+    /// next probe shows the actual value.
+    /// </returns>
+    /// <remarks>
+    /// A standby starts with a placeholder name and gets the real names just before its promotion, so even its first
+    /// commit waits for standbys.
+    /// </remarks>
     Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop);
 
     /// <summary>Creates, drops and advances replication slots.</summary>
     /// <remarks>
-    /// A logical slot is only ready when all transactions of that moment have ended, and moving one reads the WAL up to there. What is not done within a
-    /// minute goes on in the server.
+    /// Creating a logical slot waits for all running transactions, and advancing one reads the WAL up to the target.
+    /// The call returns after a minute at most; unfinished work continues in the server.
     /// </remarks>
     Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop);
 
-    /// <summary>Asks the running primary about logical slots; and looks whether this server could use those that it does not have.</summary>
-    /// <param name="own">The physical slot there through which WAL comes to this server.</param>
+    /// <summary>
+    /// Queries the primary for its logical slots, and checks whether this server could use copies of the ones that it
+    /// lacks.
+    /// </summary>
+    /// <param name="own">The name of the physical slot on the primary that supplies this server's WAL.</param>
     Task<LeaderSlots> AskSlotsAsync(
         Upstream leader,
         string own,
@@ -135,20 +200,29 @@ public interface IPostgresServer : IAsyncDisposable
     /// <returns>The state of the copy afterwards. Errors are returned, not thrown.</returns>
     Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop);
 
-    /// <summary>Puts copies of the leader's logical slots in place. No server may run here.</summary>
+    /// <summary>
+    /// Copies logical slots from the leader into the data directory. The local server must be stopped.
+    /// </summary>
     Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop);
 
-    /// <summary>What is free where the WAL lies; null: the disk did not tell in time.</summary>
+    /// <summary>
+    /// Returns the free space on the file system of <c>pg_wal</c>; null if it could not be read in time.
+    /// </summary>
     Task<ByteCount?> RoomForWalAsync(CancellationToken stop);
 
-    /// <summary>Lets replay go on that PostgreSQL itself has halted, for want of larger limits. A pause that somebody asked for stays.</summary>
+    /// <summary>
+    /// Resumes WAL replay that PostgreSQL paused because parameters such as <c>max_connections</c> are lower than on
+    /// the primary. A pause that the operator requested is left in place.
+    /// </summary>
     Task<StepResult> ResumeReplayAsync(CancellationToken stop);
 
-    /// <summary>The history file of a timeline, as lines (parent, switch point, reason), and its modification time. Null when there is none.</summary>
+    /// <summary>Reads the history file of a timeline.</summary>
+    /// <returns>Its lines and modification time; null if the file does not exist.</returns>
     Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop);
 }
 
-/// <param name="Detail">For the operator: what failed and what the tool said; empty when done.</param>
+/// <summary>The result of one operation on the server.</summary>
+/// <param name="Detail">What failed, including the tool's output, for the operator; empty on success.</param>
 public sealed record StepResult(bool Done, string Detail, TimeSpan Took)
 {
     /// <summary>The step threw an exception, which has been logged.</summary>
@@ -159,15 +233,16 @@ public sealed record StepResult(bool Done, string Detail, TimeSpan Took)
     public static StepResult Failed(string detail, TimeSpan took = default) => new(false, detail, took);
 }
 
+/// <summary>The shutdown modes of PostgreSQL. See "Shutting Down the Server" in the PostgreSQL manual.</summary>
 public enum StopMode
 {
-    /// <summary>SIGTERM: wait for clients.</summary>
+    /// <summary>SIGTERM: waits for clients to disconnect.</summary>
     Smart,
 
-    /// <summary>SIGINT: roll back, checkpoint, end.</summary>
+    /// <summary>SIGINT: aborts transactions, writes a shutdown checkpoint and exits.</summary>
     Fast,
 
-    /// <summary>SIGQUIT: end at once, recover at the next start.</summary>
+    /// <summary>SIGQUIT: exits without a checkpoint. The next start runs crash recovery.</summary>
     Immediate,
 }
 
@@ -181,16 +256,21 @@ public enum StartOutcome
 
 public sealed record StartResult(StartOutcome Outcome, string Detail);
 
-/// <param name="Source">Whom to copy; null: nobody, so that only methods are tried that need no other server.</param>
-/// <param name="Plain">By pg_basebackup, whatever is configured.</param>
-/// <param name="SystemIdentifier">Of the cluster that it must be a copy of; empty: not known.</param>
+/// <summary>Describes how to create a replica.</summary>
+/// <param name="Source">The server to copy; if null, only methods that need no source server are tried.</param>
+/// <param name="Plain">Whether to use pg_basebackup regardless of the configured methods.</param>
+/// <param name="SystemIdentifier">
+/// The system identifier that the new data directory must have; empty if unknown.
+/// </param>
 public sealed record CopyPlan(Upstream? Source, bool Plain = false, string SystemIdentifier = "");
 
-/// <param name="AsPrimary">Start writable: no signal file. Otherwise in recovery.</param>
-/// <param name="Follow">Whom to stream from; null: nobody.</param>
-/// <param name="Only">Start from this data directory and fail if another lies there by now; the default: from whatever lies there.</param>
+/// <summary>Describes how to start the server.</summary>
+/// <param name="AsPrimary">True to start read-write, false to start in recovery.</param>
+/// <param name="Follow">The server to stream from; null for none.</param>
+/// <param name="Only">If set, the start fails unless the data directory still has this identity.</param>
 /// <param name="CommitNames">
-/// As primary: <c>synchronous_standby_names</c> from the first commit on, as for <see cref="IPostgresServer.SetCommitNamesAsync"/>. Null: as it was.
+/// For a primary, the initial <c>synchronous_standby_names</c> (see <see cref="IPostgresServer.SetCommitNamesAsync"/>);
+/// null keeps the current value.
 /// </param>
 public sealed record StartPlan(
     bool AsPrimary,
@@ -199,13 +279,17 @@ public sealed record StartPlan(
     string? CommitNames = null
 );
 
-/// <param name="Follow">For a standby: whom to stream from; null: nobody. Not looked at on a primary.</param>
-/// <param name="Force">Rewrite and reload even when nothing differs (SIGHUP).</param>
-/// <param name="Starting">The server takes no connections yet: it is told to reload, and asked nothing.</param>
+/// <summary>Describes the configuration to apply.</summary>
+/// <param name="Follow">The server that a standby streams from; null for none. Ignored on a primary.</param>
+/// <param name="Force">Whether to rewrite the files and reload even if nothing changed, as after SIGHUP.</param>
+/// <param name="Starting">
+/// Whether the server does not accept connections yet. It is then reloaded but not queried.
+/// </param>
 public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool Starting = false);
 
-/// <param name="Reloaded">The server was told to reload.</param>
-/// <param name="PendingRestart">Parameters that need a restart, with old and new value.</param>
+/// <summary>The result of applying a configuration.</summary>
+/// <param name="Reloaded">Whether the server was signaled to reload.</param>
+/// <param name="PendingRestart">The changed parameters that require a restart.</param>
 public sealed record ApplyResult(
     bool Done,
     bool Reloaded,
@@ -215,21 +299,27 @@ public sealed record ApplyResult(
 
 public sealed record PendingParameter(string Name, string OldValue, string NewValue);
 
-/// <summary>Another server to stream from, clone from or rewind from.</summary>
-/// <param name="ConnUrl">As its member key publishes it.</param>
-/// <param name="Remote">Set for the primary of another cluster, which this whole cluster follows. Then <paramref name="ConnUrl"/> may name several hosts.</param>
+/// <summary>Another server to stream from, copy or rewind against.</summary>
+/// <param name="ConnUrl">The URL from its member key.</param>
+/// <param name="Remote">
+/// Set if the server is the source of a standby cluster. <see cref="ConnUrl"/> may then list several hosts.
+/// </param>
 public sealed record Upstream(NodeName Name, string ConnUrl, StandbyCluster? Remote = null)
 {
-    /// <summary>It can be asked: WAL does not come from an archive alone.</summary>
+    /// <summary>Whether the server can be contacted. False if WAL comes only from an archive.</summary>
     public bool HasAddress => ConnUrl.Length > 0;
 }
 
+/// <summary>Data from <c>pg_control</c> and the last WAL records.</summary>
 /// <param name="FinalPosition">
-/// What a standby must have received to have everything: the shutdown checkpoint, or the WAL switch record right before it when archiving
-/// forced one. Unknown unless cleanly shut down.
+/// The LSN that a standby must have received to have every commit: the shutdown checkpoint, or the WAL switch record
+/// just before it if archiving forced one. Unknown unless the shutdown was clean.
 /// </param>
-/// <param name="MinimumRecoveryEnd">Of a standby; unknown otherwise.</param>
-/// <param name="EndOfCheckpoint">Where the record after the shutdown checkpoint would begin; unknown when it could not be told.</param>
+/// <param name="MinimumRecoveryEnd">The minimum recovery point of a standby; otherwise unknown.</param>
+/// <param name="EndOfCheckpoint">
+/// The LSN at which the record after the shutdown checkpoint would begin; may be unknown.
+/// </param>
+/// <param name="ChecksumsOrHints">Whether data checksums or <c>wal_log_hints</c> are on, as pg_rewind requires.</param>
 public sealed record ControlFacts(
     string SystemIdentifier,
     ControlState State,
@@ -240,10 +330,10 @@ public sealed record ControlFacts(
     bool ChecksumsOrHints
 );
 
-/// <summary>Material for the judgement whether the own history has left the leader's.</summary>
+/// <summary>The inputs for deciding whether the local timeline has diverged from the leader's history.</summary>
 public sealed record DivergenceFacts
 {
-    /// <summary>Why nothing can be said; empty when all below is known.</summary>
+    /// <summary>Why the facts could not be collected; empty on success.</summary>
     public string Unknown { get; init; } = "";
     public string LeaderSystemIdentifier { get; init; } = "";
     public bool LeaderInRecovery { get; init; }
@@ -252,15 +342,18 @@ public sealed record DivergenceFacts
     public WalPosition Local { get; init; }
 
     /// <summary>
-    /// The leader's history has a timeline of the number that the local server is on, and it is the same one: told by where it began and by its
-    /// records. Null: there is none, or no WAL is left that would tell.
+    /// Whether the local timeline and the leader's timeline with the same ID are identical, judged by their switch
+    /// points and WAL records. Null if the leader has no such timeline or no WAL is left to compare.
     /// </summary>
     public bool? IsSameTimeline { get; init; }
 
-    /// <summary>The local position is that of a standby (running or stopped in recovery), not of a shutdown checkpoint.</summary>
+    /// <summary>
+    /// Whether <see cref="Local"/> is the position of a standby, running or stopped, and not of a primary's shutdown
+    /// checkpoint.
+    /// </summary>
     public bool LocalInRecovery { get; init; }
 
-    /// <summary>End of the local shutdown checkpoint record; unknown if it could not be told.</summary>
+    /// <summary>The end of the local shutdown checkpoint record; may be unknown.</summary>
     public Lsn LocalEndOfCheckpoint { get; init; }
 }
 
@@ -271,13 +364,16 @@ public enum RewindOutcome
     /// <summary>pg_rewind found that nothing had to be done.</summary>
     NotNeeded,
 
-    /// <summary>It failed while the leader was well: repeating it will not help.</summary>
+    /// <summary>The rewind failed although the leader was healthy, so a retry will not help.</summary>
     Failed,
 
-    /// <summary>Nothing was changed, and the reason may pass: the leader was away or refused, a disk was full, an operator can help. So it is tried again.</summary>
+    /// <summary>
+    /// Nothing was changed, and the cause may be temporary, such as an unreachable leader or a full disk. The rewind
+    /// will be retried.
+    /// </summary>
     NotBegun,
 
-    /// <summary>The tool or a prerequisite (checksums, wal_log_hints) is missing.</summary>
+    /// <summary>pg_rewind is missing, or neither data checksums nor <c>wal_log_hints</c> are on.</summary>
     NotPossible,
 }
 
@@ -285,28 +381,29 @@ public sealed record RewindResult(RewindOutcome Outcome, string Detail);
 
 public enum DiscardReason
 {
-    /// <summary>Its creation by this agent did not end well.</summary>
+    /// <summary>This agent failed to finish creating the data directory.</summary>
     CreationFailed,
     RewindFailed,
     DivergedTimelines,
 
-    /// <summary>An operator wants a new copy.</summary>
+    /// <summary>An operator requested a reinitialization.</summary>
     Requested,
 }
 
+/// <summary>A change to one replication slot of the local server.</summary>
 public abstract record SlotChange(string Name)
 {
     public sealed record CreatePhysical(string Name) : SlotChange(Name);
 
-    /// <summary>It begins at the present end of the WAL: only a primary can.</summary>
+    /// <summary>Creates a logical slot at the current end of the WAL. Only valid on a primary.</summary>
     public sealed record CreateLogical(string Name, string Database, string Plugin) : SlotChange(Name);
 
     public sealed record Drop(string Name) : SlotChange(Name);
 
-    /// <summary>Moves an unused slot forward, so that it holds back no more WAL than its owner needs.</summary>
+    /// <summary>Advances an inactive physical slot, so that it retains no more WAL than its consumer needs.</summary>
     public sealed record Advance(string Name, Lsn To) : SlotChange(Name);
 
-    /// <summary>Moves a logical slot that its subscriber uses elsewhere.</summary>
+    /// <summary>Advances the local copy of a logical slot whose subscriber is connected to another server.</summary>
     public sealed record AdvanceLogical(string Name, string Database, Lsn To) : SlotChange(Name);
 }
 

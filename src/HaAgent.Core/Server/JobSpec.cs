@@ -5,20 +5,24 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Work on the local server that outlasts a turn. It holds no policy; what it needs to know is in here.</summary>
+/// <summary>Describes a job: work on the local server that takes longer than one loop iteration.</summary>
+/// <remarks>A job makes no decisions. Its specification carries all the parameters that it needs.</remarks>
 public abstract record JobSpec
 {
-    /// <summary>What Patroni's tools wait for by name.</summary>
+    /// <summary>The label of a restart. Patroni's tools match this label and the next one by text.</summary>
     public const string Restart = "restart";
     public const string Reinitialize = "reinitialize";
 
     private JobSpec() { }
 
-    /// <summary>As Patroni's tools know it: part of log lines and of refusals.</summary>
+    /// <summary>
+    /// The name of the job in log lines and error responses. Where Patroni has the same job, this is Patroni's text.
+    /// </summary>
     public abstract string Label { get; }
 
     /// <summary>
-    /// It can be made again. What becomes writable is left to finish, and so is a rewind: half of either is worse than none.
+    /// Whether the job may be canceled, because it can safely be repeated. A promotion, a start as primary and a rewind
+    /// must run to completion: interrupting them leaves the server in a worse state.
     /// </summary>
     public bool MayBeCut =>
         this
@@ -31,21 +35,27 @@ public abstract record JobSpec
                 or ReceiveRest
                 or CheckPromotion;
 
-    /// <summary>It makes a server that accepts writes. In a standby cluster the runner of jobs refuses it, whatever was decided.</summary>
+    /// <summary>
+    /// Whether the job produces a server that accepts writes. The job runner rejects such jobs in a standby cluster.
+    /// </summary>
     public bool MakesWritable => this is Bootstrap or StartPrimary or Promote;
 
-    /// <summary>Make a new cluster: initdb, first start, users.</summary>
-    /// <param name="CommitNames"><c>synchronous_standby_names</c> from the first start on; null: the mode is off.</param>
+    /// <summary>Creates a new cluster: runs initdb, starts the server and creates the users.</summary>
+    /// <param name="CommitNames">The initial <c>synchronous_standby_names</c>; null if synchronous mode is off.</param>
     public sealed record Bootstrap(string? CommitNames = null) : JobSpec
     {
         public override string Label => "bootstrap";
     }
 
-    /// <summary>A copy by one of the configured methods, then the first start as a replica.</summary>
-    /// <param name="Source">Null: nobody leads, and a method is used that needs no other server.</param>
-    /// <param name="Asked">An operator asked for it.</param>
-    /// <param name="Plain">By pg_basebackup, whatever is configured.</param>
-    /// <param name="SystemIdentifier">Of the cluster that it must be a copy of; empty: not known.</param>
+    /// <summary>Creates a replica with one of the configured methods and starts it.</summary>
+    /// <param name="Source">
+    /// The server to copy; null if there is no leader and a method without a source server is used.
+    /// </param>
+    /// <param name="Asked">Whether an operator requested a reinitialization.</param>
+    /// <param name="Plain">Whether to use pg_basebackup regardless of the configured methods.</param>
+    /// <param name="SystemIdentifier">
+    /// The system identifier that the new data directory must have; empty if unknown.
+    /// </param>
     public sealed record BaseBackup(
         Upstream? Source,
         bool SourceLeads,
@@ -55,15 +65,18 @@ public abstract record JobSpec
     ) : JobSpec
     {
         public override string Label =>
-            Asked ? Reinitialize
-            : Source is null ? "bootstrap (without leader)"
-            : Source.Remote is not null ? "bootstrap_standby_leader"
-            : $"bootstrap from {(SourceLeads ? "leader" : "replica")} '{Source.Name}'";
+            Source switch
+            {
+                _ when Asked => Reinitialize,
+                null => "bootstrap (without leader)",
+                { Remote: not null } => "bootstrap_standby_leader",
+                _ => $"bootstrap from {(SourceLeads ? "leader" : "replica")} '{Source.Name}'",
+            };
     }
 
-    /// <summary>Start writable, under an authority that holds until <paramref name="NotAfter"/>.</summary>
-    /// <param name="Directory">The data directory that this was decided for.</param>
-    /// <param name="CommitNames"><c>synchronous_standby_names</c> from the first commit on; null: as it was, or the mode is off.</param>
+    /// <summary>Starts the server as primary, unless <see cref="NotAfter"/> has passed.</summary>
+    /// <param name="Directory">The data directory on which the decision was based.</param>
+    /// <param name="CommitNames">The initial <c>synchronous_standby_names</c>; null keeps the current value.</param>
     public sealed record StartPrimary(
         Instant NotAfter,
         TimeSpan Timeout,
@@ -75,42 +88,55 @@ public abstract record JobSpec
         public override string Label => Why;
     }
 
-    /// <param name="Directory">As for <see cref="StartPrimary"/>: the server may be promoted for what it had before. The default: whatever lies there.</param>
+    /// <summary>Starts the server as a standby.</summary>
+    /// <param name="Directory">
+    /// The data directory that must still be in place, because the server may later be promoted based on the WAL it had
+    /// earlier. The default accepts any directory.
+    /// </param>
     public sealed record StartReplica(Upstream? Follow, TimeSpan Timeout, string Why, FileIdentity Directory = default)
         : JobSpec
     {
         public override string Label => Why;
     }
 
-    /// <summary>Ask the operator's <c>pre_promote</c> script.</summary>
-    /// <param name="Request">The failover request that was seen when it was begun: a later one may be for another node.</param>
+    /// <summary>Runs the operator's <c>pre_promote</c> script.</summary>
+    /// <param name="Request">
+    /// The version of <c>/failover</c> when the job started. A later request may name another member.
+    /// </param>
     public sealed record PrePromote(ImmutableArray<string> Command, TimeSpan Limit, DcsVersion Request) : JobSpec
     {
-        public override string Label => "promote"; // part of it, for who waits for it
+        public override string Label => "promote"; // clients see the script as part of the promotion
     }
 
-    /// <summary>Receive what the remote primary of a former standby cluster has written last, as long as WAL arrives.</summary>
+    /// <summary>
+    /// Receives the remaining WAL from the source of a former standby cluster, for as long as WAL keeps arriving.
+    /// </summary>
     public sealed record ReceiveRest(Upstream Remote) : JobSpec
     {
         public override string Label => $"receiving the last records of {Remote.Name}";
     }
 
-    /// <summary>Like <see cref="ReceiveRest"/>, but for an operator, before the section is removed.</summary>
-    /// <param name="RequestId">The request that gets the result.</param>
+    /// <summary>
+    /// Like <see cref="ReceiveRest"/>, but runs on an operator's request before <c>standby_cluster</c> is removed.
+    /// </summary>
+    /// <param name="RequestId">The request that receives the result.</param>
     public sealed record CheckPromotion(Upstream Source, long RequestId) : JobSpec
     {
         public override string Label => $"checking for missing commits of {Source.Name}";
     }
 
-    /// <param name="Next">The number that the new timeline is to have.</param>
-    /// <param name="CommitNames"><c>synchronous_standby_names</c> from the first commit on; null: the mode is off.</param>
+    /// <summary>Promotes the standby, unless <see cref="NotAfter"/> has passed.</summary>
+    /// <param name="Next">The ID of the new timeline.</param>
+    /// <param name="CommitNames">The initial <c>synchronous_standby_names</c>; null if synchronous mode is off.</param>
     public sealed record Promote(Timeline Next, Instant NotAfter, string? CommitNames = null) : JobSpec
     {
         public override string Label => "promote";
     }
 
-    /// <summary>Checkpoint, then an orderly stop, up to the moment when nothing more can be written.</summary>
-    /// <param name="Limit">A stop that takes longer is ended at once; null: it takes as long as it takes.</param>
+    /// <summary>
+    /// Runs a checkpoint and a fast shutdown of the primary. The job ends as soon as no more WAL can be written.
+    /// </summary>
+    /// <param name="Limit">The time after which the shutdown becomes immediate; null for no limit.</param>
     public sealed record StopForHandOver(
         NodeName Candidate,
         bool ForShutdown,
@@ -120,37 +146,42 @@ public abstract record JobSpec
     ) : JobSpec
     {
         public override string Label =>
-            ForShutdown ? "shutdown"
-            : Manual ? "manual failover: demote"
-            : "switchover: demote";
+            this switch
+            {
+                { ForShutdown: true } => "shutdown",
+                { Manual: true } => "manual failover: demote",
+                _ => "switchover: demote",
+            };
     }
 
-    /// <summary>An orderly stop of a server that is to be started again.</summary>
-    /// <param name="Checkpoint">Write first what the stop would have to write.</param>
-    /// <param name="Limit">A stop that takes longer is ended at once; null: it takes as long as it takes.</param>
+    /// <summary>Shuts the server down cleanly for a restart.</summary>
+    /// <param name="Checkpoint">Whether to run a checkpoint first, which shortens the shutdown.</param>
+    /// <param name="Limit">The time after which the shutdown becomes immediate; null for no limit.</param>
     public sealed record StopForRestart(bool Checkpoint, TimeSpan? Limit = null) : JobSpec
     {
         public override string Label => Restart;
     }
 
     /// <summary>
-    /// Checkpoint, then an orderly stop of a primary whose cluster is to follow another one. It takes as long as somebody still receives or archives what was
-    /// written last.
+    /// Runs a checkpoint and a fast shutdown of a primary whose cluster becomes a standby cluster. The job waits for as
+    /// long as the final WAL is still being streamed or archived.
     /// </summary>
     public sealed record StopForDemotion : JobSpec
     {
         public override string Label => "demoting to a standby cluster";
     }
 
-    /// <summary>A stop of a server that nobody writes to.</summary>
-    /// <param name="AtOnce">Nothing is left that an orderly stop could still do.</param>
-    /// <param name="IsDown">It has stopped in order, and its last processes linger: an archiver, or what sends to a replica.</param>
+    /// <summary>Stops a server that accepts no writes.</summary>
+    /// <param name="AtOnce">Whether to use an immediate shutdown, because a clean one has no benefit.</param>
+    /// <param name="IsDown">
+    /// Whether the shutdown checkpoint is complete and only the archiver or WAL senders remain.
+    /// </param>
     public sealed record Stop(string Why, bool AtOnce = false, bool IsDown = false) : JobSpec
     {
         public override string Label => Why;
     }
 
-    /// <summary>Find out whether the local history has left the leader's.</summary>
+    /// <summary>Checks whether the local timeline has diverged from the leader's history.</summary>
     public sealed record Compare(Upstream Leader) : JobSpec
     {
         public override string Label => $"comparing timelines with {Leader.Name}";
@@ -161,15 +192,22 @@ public abstract record JobSpec
         public override string Label => $"running pg_rewind from {Leader.Name}";
     }
 
-    /// <summary>Stop a replica, and put copies of the leader's logical slots in place. The rules start it again.</summary>
+    /// <summary>
+    /// Stops a replica and copies the leader's logical slots into it. The decision rules then restart it.
+    /// </summary>
     public sealed record CopySlots(Upstream Leader, ImmutableArray<PermanentSlot> Slots) : JobSpec
     {
         public override string Label => "copy_logical_slots";
     }
 
-    /// <summary>Remove or move aside the data directory, so that a new one can be made.</summary>
-    /// <param name="Leader">Who must be found to be the running primary first; null only for what this agent never finished.</param>
-    /// <param name="SystemIdentifier">Of the cluster whose primary that must be; empty: of what lies here.</param>
+    /// <summary>Removes or renames the data directory, so that a new one can be created.</summary>
+    /// <param name="Leader">
+    /// The server that must first be verified as the running primary. Null only for a directory that this agent never
+    /// finished creating.
+    /// </param>
+    /// <param name="SystemIdentifier">
+    /// The system identifier that the primary must have; if empty, that of the local data directory.
+    /// </param>
     public sealed record Discard(DiscardReason Reason, Upstream? Leader, string SystemIdentifier = "") : JobSpec
     {
         public override string Label =>
@@ -182,10 +220,13 @@ public abstract record JobSpec
     }
 }
 
-/// <summary>What a destructive phase asks leave for. Granted by the loop from a fresh view (S5, S6).</summary>
+/// <summary>
+/// The destructive steps for which a job needs permission. The HA loop grants it from a current view (S5 and S6 in
+/// docs/invariants.md).
+/// </summary>
 public enum PermitKind
 {
-    /// <summary>Change the data directory to match the leader's.</summary>
+    /// <summary>Run pg_rewind on the data directory.</summary>
     RewindDataDirectory,
 
     /// <summary>Remove a data directory that has served this cluster.</summary>
@@ -205,7 +246,7 @@ public abstract record JobResult
 
     public sealed record Started(StartOutcome Outcome, string Detail) : JobResult;
 
-    /// <summary>The server can write no more; its last word.</summary>
+    /// <summary>The server has written its shutdown checkpoint and can write no more WAL.</summary>
     public sealed record Down(ControlFacts Facts, ImmutableArray<NodeName> Streamed, bool Exited) : JobResult;
 
     public sealed record Compared(DivergenceFacts Facts) : JobResult;

@@ -2,18 +2,21 @@ using System.Collections.Immutable;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>What the running primary says of logical slots that are to be here too.</summary>
-/// <param name="Detail">Why it could not be asked, and nothing else is known; empty: it has answered.</param>
-/// <param name="Slots">Those that it has, as they were described.</param>
+/// <summary>The primary's state of the logical slots that this replica should have copies of.</summary>
+/// <param name="Detail">Why the primary could not be queried; empty on success.</param>
+/// <param name="Slots">The slots that exist on the primary and match their configuration.</param>
 /// <param name="Promised">
-/// The oldest transaction whose changes to system tables it keeps for this server. Null: it keeps none, for <c>hot_standby_feedback</c> is off or has not come
-/// there yet.
+/// The <c>catalog_xmin</c> that the primary holds for this replica; null if <c>hot_standby_feedback</c> is off or has
+/// not reached the primary yet.
 /// </param>
 public sealed record LeaderSlots(string Detail, ImmutableArray<LeaderSlot> Slots, uint? Promised)
 {
     public static LeaderSlots Unknown(string detail) => new(detail, [], null);
 }
 
-/// <param name="CatalogXmin">The oldest transaction whose changes to system tables the slot needs.</param>
-/// <param name="Objection">Why a copy of it would be of no use on this server, which has none yet; empty: it would.</param>
+/// <summary>One logical slot on the primary.</summary>
+/// <param name="CatalogXmin">The oldest transaction whose system catalog rows the slot needs.</param>
+/// <param name="Objection">
+/// Why a new copy of the slot would be unusable on this server; empty if it would be usable.
+/// </param>
 public sealed record LeaderSlot(string Name, uint CatalogXmin, string Objection);

@@ -2,68 +2,88 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Has the history of the local server left the leader's, and what was done about it?</summary>
+/// <summary>
+/// Tracks whether the local timeline has diverged from the leader's history, and the progress of the repair.
+/// </summary>
 public sealed record Lineage
 {
     public RewindState State { get; private init; } = RewindState.Idle;
 
-    /// <summary>For whom that was last judged, since the local server was last on a timeline that its leader published.</summary>
+    /// <summary>
+    /// The leader and timeline of the last divergence check. It is cleared when the local server reaches the timeline
+    /// that the leader publishes.
+    /// </summary>
     public Comparison Judged { get; private init; }
 
-    /// <summary>The leader, and the number of its timeline, that the local server was last found to share. Another may use the number for its own.</summary>
+    /// <summary>
+    /// The leader and timeline that the local server was last found to be compatible with. The leader is recorded
+    /// because another leader may use the same ID for a different timeline.
+    /// </summary>
     public (NodeName Leader, Timeline Number) Shares { get; private init; }
 
     /// <summary>
-    /// The local server's timeline has a number of the leader's history, and is another one. Says something while <see cref="State"/> is
-    /// <see cref="RewindState.Failed"/>, which has other causes too.
+    /// Whether the local timeline has the same ID as a different timeline in the leader's history. Meaningful only
+    /// while <see cref="State"/> is <see cref="RewindState.Failed"/>.
     /// </summary>
     public bool HasTwin { get; private init; }
 
-    /// <summary>A comparison has shown that it has left. A rewind that failed does not show that: a tool may be missing.</summary>
+    /// <summary>
+    /// Whether a check has proven the divergence. A failed rewind alone is no proof, because pg_rewind may be missing.
+    /// </summary>
     private bool IsProven => State == RewindState.Needed || (State == RewindState.Failed && WasProven);
 
-    /// <summary>It was known to have left when the rewind failed.</summary>
+    /// <summary>Whether the divergence had been proven when the rewind failed.</summary>
     private bool WasProven { get; init; }
 
     /// <summary>
-    /// The timeline on which the local server last took writes of its own; unknown once it has streamed from another. Another primary on
-    /// the same one has begun its own of that number.
+    /// The timeline on which the local server was last primary; unknown once it has streamed from another server. A
+    /// different primary with the same timeline ID implies a collision.
     /// </summary>
     public Timeline WroteOn { get; private init; }
 
-    /// <summary>It was a primary, and nothing has shown yet that its successor has all that it wrote.</summary>
+    /// <summary>Whether the server was a primary and its successor is not yet known to have all of its WAL.</summary>
     public bool MayHaveOwnRows { get; private init; }
 
-    /// <summary>Since when this replica has not been streaming from a leader that runs on a newer timeline; null: it does, or there is none.</summary>
+    /// <summary>
+    /// Since when this replica has failed to stream from a running leader on a newer timeline; otherwise null.
+    /// </summary>
     public Instant? NotStreamingSince { get; private init; }
 
-    /// <summary>How far it had replayed by then.</summary>
+    /// <summary>The replay LSN while the replica is not streaming.</summary>
     public Lsn StandsAt { get; private init; }
 
-    /// <summary>There is no reason to think that it has left; or what lies here is new.</summary>
+    /// <summary>Records that there is no sign of divergence, or that the data directory is new.</summary>
     internal Lineage Settled() => this with { State = RewindState.Idle };
 
-    /// <summary>Something has happened after which it must be found out, whatever was known before.</summary>
+    /// <summary>Schedules a divergence check, regardless of earlier results.</summary>
     internal Lineage InDoubt() => this with { State = RewindState.CheckDue };
 
-    /// <summary>The same, but what is known already stays: that it has left, or that nothing helped.</summary>
+    /// <summary>Schedules a divergence check unless a rewind is already needed or has failed.</summary>
     internal Lineage InDoubtUnlessKnown() => State is RewindState.Idle or RewindState.Done ? InDoubt() : this;
 
-    /// <summary>What lies here cannot be used as it is.</summary>
+    /// <summary>Records that the data directory is unusable in its current state.</summary>
     internal Lineage Broken() => this with { State = RewindState.Failed, HasTwin = false, WasProven = IsProven };
 
-    /// <summary>The data directory was copied from another member.</summary>
+    /// <summary>Records that the data directory was copied from another member.</summary>
     internal Lineage Copied() => this with { State = RewindState.Idle, WroteOn = default, MayHaveOwnRows = false };
 
-    /// <summary>The data directory was removed.</summary>
+    /// <summary>Records that the data directory was removed.</summary>
     internal Lineage Removed() => this with { State = RewindState.Idle, Judged = default };
 
-    /// <summary>The server is primary, on this timeline.</summary>
+    /// <summary>Records that the server is primary on the given timeline.</summary>
     internal Lineage Writes(Timeline on) => this with { WroteOn = on, MayHaveOwnRows = true };
 
-    /// <summary>The server takes its WAL from another. So what failed before may have been no fault of its history: it is to be found out anew.</summary>
-    /// <param name="shared">The leader and its timeline, if the server has got onto that one; else null.</param>
-    /// <remarks>PostgreSQL says "streaming" also while it only tries to. So a proof stands until the server follows a history that it was not compared with.</remarks>
+    /// <summary>
+    /// Records that the server is streaming. An earlier failure may then have had another cause than divergence, so the
+    /// check is repeated.
+    /// </summary>
+    /// <param name="shared">
+    /// The leader and its timeline if the server has reached that timeline; otherwise null.
+    /// </param>
+    /// <remarks>
+    /// PostgreSQL also reports "streaming" during attempts that fail. A proven divergence therefore stands until the
+    /// server follows a leader or timeline other than the one it was checked against.
+    /// </remarks>
     internal Lineage Streams((NodeName Leader, Timeline Number)? shared)
     {
         var isOpen = !IsProven || (shared is { } now && now != (Judged.Leader, Judged.Published));
@@ -74,12 +94,15 @@ public sealed record Lineage
         };
     }
 
-    /// <summary>The server follows although it was taken for diverged: that is to be found out anew. Not with a twin timeline, which PostgreSQL does not notice.</summary>
+    /// <summary>
+    /// Schedules a new check for a server that follows the leader although it was considered diverged. A timeline
+    /// collision is excluded, because PostgreSQL streams without noticing one.
+    /// </summary>
     internal Lineage Reopened() =>
         State == RewindState.Needed || (State == RewindState.Failed && !HasTwin) ? InDoubt() : this;
 
-    /// <summary>It does not get to stream although its leader runs.</summary>
-    /// <param name="patience">After so long the history is looked at again, whatever the server says of itself.</param>
+    /// <summary>Records that the replica is not streaming although its leader is running.</summary>
+    /// <param name="patience">The time after which the divergence check is repeated.</param>
     internal Lineage GotStuck(Instant at, Lsn replayed, TimeSpan patience)
     {
         var since = NotStreamingSince ?? at;
@@ -94,14 +117,18 @@ public sealed record Lineage
 
     internal Lineage GotOn() => this with { NotStreamingSince = null, StandsAt = default };
 
-    /// <summary>What the leader published of its timeline, beside the own one: does that call for a comparison?</summary>
+    /// <summary>
+    /// Compares the leader's published timeline with the local one, and schedules a check if one is needed.
+    /// </summary>
     internal Lineage Beside(NodeName leader, Timeline published, Timeline own, bool isPrimary)
     {
-        // Another leader, or the same one on another timeline: what was judged before says nothing about it. Where only the numbers are the
-        // same, each may have begun a timeline of its own. Nobody promotes to the first one.
+        // An earlier check does not apply to another leader or another timeline. Equal IDs are not enough either,
+        // because each server may have started its own timeline with that ID. The exception is timeline 1, which no
+        // promotion creates.
         var isJudged = Judged.Leader == leader && (Judged.Found == published || Judged.Published == published);
         var judged = Judged;
-        if (published == own && !(isJudged && Judged.Found != own)) // else the leader has gone on, and has yet to publish it
+        var isPublishedStale = isJudged && Judged.Found != own; // the leader has not published its new timeline yet
+        if (published == own && !isPublishedStale)
         {
             judged = default;
             isJudged = own.Value == 1 || Shares == (leader, own);
@@ -111,8 +138,8 @@ public sealed record Lineage
         return !isJudged && State is RewindState.Idle or RewindState.Done && isPrimary ? lineage.InDoubt() : lineage;
     }
 
-    /// <summary>It was compared with the leader's, and could be judged.</summary>
-    /// <param name="hasLeft">Null: both have a timeline of the same number, and each has begun its own.</param>
+    /// <summary>Records the result of a conclusive divergence check.</summary>
+    /// <param name="hasLeft">Whether the server has diverged; null for a timeline ID collision.</param>
     internal Lineage Compared(Comparison judged, bool? hasLeft) =>
         hasLeft switch
         {
@@ -127,7 +154,7 @@ public sealed record Lineage
             },
         };
 
-    /// <summary>pg_rewind was run, or found nothing to do.</summary>
+    /// <summary>Records that pg_rewind succeeded or found nothing to do.</summary>
     internal Lineage Rewound(bool isChanged) =>
         this with
         {
@@ -137,24 +164,25 @@ public sealed record Lineage
         };
 }
 
-/// <param name="Found">The timeline that the leader itself told.</param>
-/// <param name="Published">What the store said of it then, which may be older.</param>
+/// <summary>Identifies the leader and timeline against which a divergence check ran.</summary>
+/// <param name="Found">The timeline that the leader's server reported.</param>
+/// <param name="Published">The leader's timeline in the DCS at that time, which may be older.</param>
 public readonly record struct Comparison(NodeName Leader, Timeline Found, Timeline Published);
 
 public enum RewindState
 {
-    /// <summary>No reason to think that histories differ.</summary>
+    /// <summary>There is no sign of divergence.</summary>
     Idle,
 
-    /// <summary>It must be found out before this server follows anybody.</summary>
+    /// <summary>A divergence check must run before this server follows a leader.</summary>
     CheckDue,
 
-    /// <summary>They differ.</summary>
+    /// <summary>The timelines have diverged.</summary>
     Needed,
 
-    /// <summary>pg_rewind was done: start and follow.</summary>
+    /// <summary>pg_rewind has finished. The server can start and follow the leader.</summary>
     Done,
 
-    /// <summary>It failed while the leader was well.</summary>
+    /// <summary>The rewind failed although the leader was healthy, or it is impossible.</summary>
     Failed,
 }

@@ -4,12 +4,12 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Server;
 
 /// <summary>
-/// What a node keeps outside its data directory and outside the DCS, so that it notices when either goes back in time.
+/// The state that a node persists outside its data directory and the DCS, to detect a rollback of either.
 /// </summary>
-/// <remarks>docs/adr/0027-write-gate.md.</remarks>
+/// <remarks>See docs/adr/0027-write-gate.md.</remarks>
 public sealed record NodeRecord
 {
-    /// <summary>The PostgreSQL system identifier in decimal. The record is void for any other cluster.</summary>
+    /// <summary>The PostgreSQL system identifier in decimal. The record does not apply to any other cluster.</summary>
     public string SystemIdentifier { get; init; } = "";
 
     /// <summary>
@@ -21,12 +21,13 @@ public sealed record NodeRecord
     public WalPosition Reached { get; init; }
 
     /// <summary>
-    /// The data directory was replaced, restored or rewound since <c>/sync</c> began to name this node.
+    /// Whether the data directory was replaced, restored or rewound since this node was added to <c>/sync</c>.
     /// </summary>
     public bool IsUnverified { get; init; }
 
     /// <summary>
-    /// A comparison found history here that the leader's cannot have replaced. Only an operator repairs it.
+    /// Whether a divergence check found local WAL that may be newer than the leader's. Only an operator can repair
+    /// this.
     /// </summary>
     public bool HasNewerHistory { get; init; }
 
@@ -35,18 +36,18 @@ public sealed record NodeRecord
 
     public DcsMark Dcs { get; init; }
 
-    /// <summary><c>/sync</c> as last seen in an intact DCS. Its version is not saved.</summary>
+    /// <summary>The last <c>/sync</c> seen before any DCS rollback. Its version is not saved.</summary>
     public SyncState Sync { get; init; } = SyncState.Off;
 }
 
-/// <summary>Where the <see cref="NodeRecord"/> outlives the agent and a reboot.</summary>
+/// <summary>Persists the <see cref="NodeRecord"/> across agent restarts and reboots.</summary>
 public interface INodeRecordFile
 {
     /// <summary>Reads the record once, when the agent starts.</summary>
     /// <returns>Null if there is none, or if it cannot be read. Nothing is thrown.</returns>
     NodeRecord? Read();
 
-    /// <summary>Replaces the record atomically and durably, without blocking the caller's thread.</summary>
-    /// <returns>Not done, with the error message, if the record could not be written. Nothing is thrown.</returns>
+    /// <summary>Replaces the record atomically and durably, without blocking the calling thread.</summary>
+    /// <returns>Failure, with the error message, if the record could not be written. Nothing is thrown.</returns>
     Task<StepResult> SaveAsync(NodeRecord record, CancellationToken stop);
 }

@@ -5,47 +5,56 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>What is known of the local PostgreSQL at one moment. Each part says itself what is not known.</summary>
-/// <param name="ServerVersion">Of the running server or else of the binary, e.g. 150018; 0 when unknown.</param>
+/// <summary>
+/// The result of one probe of the local PostgreSQL server. Each part has its own value for "unknown".
+/// </summary>
+/// <param name="ServerVersion">
+/// The version of the running server, or else of the binaries, for example 150018; 0 if unknown.
+/// </param>
 public sealed record PostgresReading(DataDirectory Directory, ServerProcess Process, SqlReading Sql, int ServerVersion)
 {
     public static readonly PostgresReading Nothing = new(
-        new DataDirectory.Unreadable("not looked at yet"),
+        new DataDirectory.Unreadable("not probed yet"),
         new ServerProcess.None(),
-        new SqlReading.Unknown("not asked yet"),
+        new SqlReading.Unknown("not queried yet"),
         0
     );
 
-    /// <summary>How much is in the data directory while a copy is being made; null: none is, or nobody has looked yet.</summary>
+    /// <summary>
+    /// The size of the data directory during replica creation; null at other times or before the first measurement.
+    /// </summary>
     public ByteCount? Copied { get; init; }
 
     public bool IsRunning => Process is ServerProcess.Running;
 
-    /// <summary>Null when not known.</summary>
+    /// <summary>The result of <c>pg_is_in_recovery()</c>; null if unknown.</summary>
     public bool? InRecovery => Sql is SqlReading.Answered answered ? answered.InRecovery : null;
 }
 
-/// <summary>What lies in the data directory.</summary>
+/// <summary>The state of the data directory.</summary>
 public abstract record DataDirectory
 {
     private DataDirectory() { }
 
-    /// <summary>Missing, or no <c>global/pg_control</c> and at most hidden entries and <c>lost+found</c>.</summary>
+    /// <summary>The directory is missing, or contains only hidden entries and <c>lost+found</c>.</summary>
     public sealed record Empty : DataDirectory;
 
-    /// <summary>It cannot be looked at: a wrong owner, an I/O error, a hanging disk. Nothing is known (S6).</summary>
+    /// <summary>
+    /// The directory cannot be read, for example because of its owner, an I/O error or a hanging disk.
+    /// </summary>
     public sealed record Unreadable(string Detail) : DataDirectory;
 
-    /// <summary>Not empty and not a data directory, or one whose control file cannot be read.</summary>
+    /// <summary>The directory is not empty, but has no readable <c>global/pg_control</c>.</summary>
     public sealed record Foreign(string Detail) : DataDirectory;
 
-    /// <param name="SystemIdentifier">Decimal, as PostgreSQL prints it.</param>
-    /// <param name="State">From <c>global/pg_control</c>.</param>
-    /// <param name="Checkpoint">Position and timeline of the latest checkpoint record.</param>
-    /// <param name="HasStandbySignal">It will start in recovery.</param>
-    /// <param name="HasBackupLabel">A base backup that was never started.</param>
-    /// <param name="Unfinished">This agent's own marker says its creation was never completed.</param>
-    /// <param name="Identity">Which directory it is, whatever the path; the default when that is not known.</param>
+    /// <summary>The directory holds a PostgreSQL cluster.</summary>
+    /// <param name="SystemIdentifier">The system identifier in decimal.</param>
+    /// <param name="State">The cluster state in <c>global/pg_control</c>.</param>
+    /// <param name="Checkpoint">The position of the latest checkpoint record.</param>
+    /// <param name="HasStandbySignal">Whether the server will start in recovery.</param>
+    /// <param name="HasBackupLabel">Whether the directory is a base backup that was never started.</param>
+    /// <param name="Unfinished">Whether the agent's marker file shows that the creation was not completed.</param>
+    /// <param name="Identity">The device and inode of the directory; the default if unknown.</param>
     public sealed record Initialized(
         string SystemIdentifier,
         ControlState State,
@@ -56,7 +65,7 @@ public abstract record DataDirectory
         FileIdentity Identity = default
     ) : DataDirectory
     {
-        /// <summary>A rewind was broken off in it: no server may be started from it.</summary>
+        /// <summary>Whether a rewind was interrupted. No server may be started from such a directory.</summary>
         public bool Damaged { get; init; }
 
         /// <summary>
@@ -73,8 +82,8 @@ public abstract record DataDirectory
     }
 }
 
-/// <summary>A file or directory for as long as its file system is mounted.</summary>
-/// <param name="Device">Major and minor number of the device.</param>
+/// <summary>Identifies a file or directory for as long as its file system stays mounted.</summary>
+/// <param name="Device">The major and minor device number.</param>
 public readonly record struct FileIdentity(ulong Device, ulong Inode)
 {
     public bool IsKnown => this != default;
@@ -97,52 +106,66 @@ public abstract record ServerProcess
 {
     private ServerProcess() { }
 
-    /// <param name="Since">When its end was seen, or when this agent first looked; null: it has not looked yet.</param>
+    /// <summary>No postmaster is running.</summary>
+    /// <param name="Since">When the agent noticed the exit, or first probed; null before the first probe.</param>
     public sealed record None(Instant? Since = null) : ServerProcess;
 
-    /// <param name="Since">When this agent started or first saw it.</param>
+    /// <summary>The postmaster is running.</summary>
+    /// <param name="Since">When this agent started it or first saw it.</param>
     public sealed record Running(int Pid, Instant Since) : ServerProcess;
 
-    /// <summary>A single-user backend holds the directory; it is nobody's to signal.</summary>
+    /// <summary>A single-user backend is using the directory. It must not be signaled.</summary>
     public sealed record SingleUser(int Pid) : ServerProcess;
 }
 
-/// <summary>The dated answer of the probe query, or why there is none.</summary>
+/// <summary>The result of the probe query, or the reason why there is none.</summary>
 public abstract record SqlReading
 {
     private SqlReading() { }
 
-    /// <summary>Not asked, no answer in time, or an error. Neither healthy nor dead (S6).</summary>
+    /// <summary>
+    /// The query has not run, timed out or failed. The server counts as neither healthy nor dead (S6 in
+    /// docs/invariants.md).
+    /// </summary>
     public sealed record Unknown(string Detail) : SqlReading;
 
-    /// <summary>The server is up but takes no connections yet, or not any more (SQLSTATE 57P03).</summary>
+    /// <summary>The server is starting up or shutting down and rejects connections (SQLSTATE 57P03).</summary>
     public sealed record Rejecting(Instant AskedAt) : SqlReading;
 
+    /// <summary>The server answered the probe query.</summary>
     public sealed record Answered : SqlReading
     {
-        /// <summary>Taken before the query left.</summary>
+        /// <summary>The time just before the query was sent.</summary>
         public required Instant AskedAt { get; init; }
         public required bool InRecovery { get; init; }
 
-        /// <summary>Primary: of the current WAL file. Standby: received by the wal receiver, else of the last checkpoint.</summary>
+        /// <summary>
+        /// On a primary, the timeline of the current WAL file. On a standby, the timeline of the WAL receiver, or else
+        /// of the last checkpoint.
+        /// </summary>
         public Timeline Timeline { get; init; }
 
-        /// <summary>Primary only: everything before this is on disk.</summary>
+        /// <summary>The flush LSN of a primary; unknown on a standby.</summary>
         public Lsn Flushed { get; init; }
 
-        /// <summary>Standby only: the furthest of received and written; unknown without a wal receiver so far.</summary>
+        /// <summary>
+        /// The highest LSN that a standby has received or written; unknown until a WAL receiver has run.
+        /// </summary>
         public Lsn Received { get; init; }
         public Lsn Replayed { get; init; }
 
-        /// <summary>Standby: where the upstream said its WAL ended, last time; for lag.</summary>
+        /// <summary>The end of WAL that a standby's upstream server last reported. Used to compute the lag.</summary>
         public Lsn LatestEnd { get; init; }
         public DateTimeOffset? ReplayedAt { get; init; }
         public bool ReplayPaused { get; init; }
 
-        /// <summary>Standby only: it has not come to the end of its own WAL since it started. So it has more than <see cref="Position"/> tells.</summary>
+        /// <summary>
+        /// Whether a standby is still replaying the WAL that it had at startup. It then has more WAL than
+        /// <see cref="Position"/> shows.
+        /// </summary>
         public bool ReplaysOwnWal { get; init; }
 
-        /// <summary>Standby only: of what it has received since it started.</summary>
+        /// <summary>Whether a standby has received WAL since its start that it has not replayed yet.</summary>
         public bool HasMoreToReplay => InRecovery && Received > Replayed;
 
         /// <summary><c>streaming</c>, <c>in archive recovery</c> or null.</summary>
@@ -150,35 +173,43 @@ public abstract record SqlReading
         public string? RestoreCommand { get; init; }
         public DateTimeOffset? PostmasterStartTime { get; init; }
 
-        /// <summary>True when the control file's timeline is the current one: the checkpoint after promotion is done.</summary>
+        /// <summary>
+        /// Whether <c>pg_control</c> has the current timeline, which means that the checkpoint after a promotion is
+        /// complete.
+        /// </summary>
         public bool CheckpointOnCurrentTimeline { get; init; }
 
-        /// <summary>What a commit waits for where a session has not set it otherwise: <c>on</c>, <c>remote_apply</c>, ...</summary>
+        /// <summary>
+        /// The default <c>synchronous_commit</c> of the server, for example <c>on</c> or <c>remote_apply</c>.
+        /// </summary>
         public string SynchronousCommit { get; init; } = "on";
 
-        /// <summary><c>synchronous_standby_names</c> as in force, whatever file it is from; empty: none.</summary>
+        /// <summary>
+        /// The effective <c>synchronous_standby_names</c>, from any configuration file; may be empty.
+        /// </summary>
         public string SynchronousStandbyNames { get; init; } = "";
 
         /// <summary>
-        /// The checkpointer waits for work or for the next page of a slow checkpoint, so it has read the configuration. It is the one that tells all
-        /// sessions whether commits wait for standbys at all. Only known while there are <see cref="SynchronousStandbyNames"/>.
+        /// Whether the checkpointer is idle or sleeping between pages, which shows that it has reloaded the
+        /// configuration. The checkpointer sets the shared flag that makes commits wait for standbys at all. Known only
+        /// if <see cref="SynchronousStandbyNames"/> is not empty.
         /// </summary>
-        /// <remarks><c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
+        /// <remarks>See <c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
         public bool CheckpointerWaits { get; init; }
 
         public ImmutableArray<WalSender> WalSenders { get; init; } = [];
         public ImmutableArray<SlotReading> Slots { get; init; } = [];
 
-        /// <summary>How far this server is: primary, what is flushed; standby, the furthest of received and replayed.</summary>
+        /// <summary>The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.</summary>
         public Lsn Position => InRecovery ? Lsn.Max(Received, Replayed) : Flushed;
 
         public WalPosition WalPosition => new(Timeline, Position);
     }
 }
 
-/// <summary>One connection of a standby, or of a tool. The positions are what it has reported of its own; unknown when it has not.</summary>
-/// <param name="State"><c>streaming</c>, <c>catchup</c>, <c>backup</c>, ...</param>
-/// <param name="SyncState"><c>sync</c>, <c>quorum</c>, <c>potential</c> or <c>async</c>.</param>
+/// <summary>A row of <c>pg_stat_replication</c>. An LSN is unknown if the client has not reported it.</summary>
+/// <param name="State">For example <c>streaming</c>, <c>catchup</c> or <c>backup</c>.</param>
+/// <param name="SyncState">One of <c>sync</c>, <c>quorum</c>, <c>potential</c> and <c>async</c>.</param>
 public sealed record WalSender(
     int Pid,
     string User,
@@ -200,7 +231,7 @@ public sealed record WalSender(
     public bool CanAcknowledge => State == "streaming" && Flushed.IsKnown;
 }
 
-/// <summary>One replication slot of the local server. Positions unknown when null there.</summary>
+/// <summary>A row of <c>pg_replication_slots</c>. A NULL LSN is represented as unknown.</summary>
 public sealed record SlotReading(
     string Name,
     bool IsPhysical,
@@ -214,17 +245,21 @@ public sealed record SlotReading(
 )
 {
     /// <summary>
-    /// PostgreSQL itself keeps such a logical slot on standbys too (<c>failover</c>, since version 17), if it is told to. Nobody else touches it.
+    /// Whether this is a failover slot (PostgreSQL 17 and later), which PostgreSQL itself can synchronize to standbys.
+    /// The agent does not copy or advance such slots.
     /// </summary>
     public bool IsFailover { get; init; }
 
-    /// <summary>Left from a time as primary: PostgreSQL is told to keep a copy of the primary's slot, and cannot while this one has its name.</summary>
+    /// <summary>
+    /// Whether the slot remains from the server's time as primary and prevents PostgreSQL from synchronizing the new
+    /// primary's slot of the same name.
+    /// </summary>
     public bool BlocksSynchronization { get; init; }
 
-    /// <summary>The oldest transaction whose changes to system tables it needs; null: none.</summary>
+    /// <summary>The oldest transaction whose system catalog rows the slot needs; null if there is none.</summary>
     public uint? CatalogXmin { get; init; }
 
-    /// <summary>This is what the operator has described.</summary>
+    /// <summary>Whether the slot has the name, type, database and plugin of the configured permanent slot.</summary>
     public bool Is(PermanentSlot wanted)
     {
         ArgumentNullException.ThrowIfNull(wanted);
@@ -234,7 +269,7 @@ public sealed record SlotReading(
             && Plugin == wanted.Plugin;
     }
 
-    /// <summary>This is the slot, or one of those, that the operator wants to keep.</summary>
+    /// <summary>Whether the slot matches a pattern of slots that must not be dropped.</summary>
     public bool Fits(KeptSlot kept)
     {
         ArgumentNullException.ThrowIfNull(kept);

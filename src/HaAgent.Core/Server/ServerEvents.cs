@@ -6,22 +6,29 @@ namespace HaAgent.Core.Server;
 /// <summary>PostgreSQL is about to be promoted, or started as primary.</summary>
 public sealed record AboutToBecomeWritable(JobSpec Job) : NodeEvent;
 
-/// <param name="Settings">In force at its end.</param>
+/// <summary>A job has ended.</summary>
+/// <param name="Settings">The settings in effect when it ended.</param>
 public sealed record JobEnded(JobSpec Job, JobResult Result, HaSettings Settings, Instant At, TimeSpan Took = default)
     : NodeEvent;
 
-/// <summary>A ladder that makes the server unable to write is under way.</summary>
-/// <param name="TookTooLongToStart">That is why: its start counts as failed.</param>
+/// <summary>Fencing of the local server has started.</summary>
+/// <param name="TookTooLongToStart">Whether the cause is a start timeout. The start then counts as failed.</param>
 public sealed record FenceBegun(bool TookTooLongToStart, Instant At) : NodeEvent;
 
-/// <summary>The server cannot write any more.</summary>
-/// <param name="MayKeepLease">It was fenced because the lease ran short: if it was renewed meanwhile, it serves what comes after.</param>
+/// <summary>Fencing has finished, and the server can no longer accept writes.</summary>
+/// <param name="InSilence">Whether the DCS was unavailable.</param>
+/// <param name="MayKeepLease">
+/// Whether the cause was a lease close to expiry. If the lease was renewed in the meantime, it remains valid.
+/// </param>
 public sealed record FenceEnded(bool InSilence, bool MayKeepLease, Instant At) : NodeEvent;
 
-/// <summary>The running server is about to be told what to be. However that ends, if not well, its files may say so already.</summary>
+/// <summary>
+/// A configuration is about to be applied. Even if that fails, the files may already contain the new values.
+/// </summary>
 public sealed record ConfigurationBegun : NodeEvent;
 
-/// <param name="Reloads">The last of the operator's reloads that the server has heard of, if it was reloaded.</param>
+/// <summary>An attempt to apply a configuration has ended.</summary>
+/// <param name="Reloads">The number of reload requests that the attempt covers, if it reloaded the server.</param>
 public sealed record ConfigurationApplied(
     AppliedConfiguration Configuration,
     ApplyResult Result,

@@ -3,93 +3,114 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>What this node knows of its PostgreSQL besides the last reading: what it was, what was done to it, what it was told.</summary>
+/// <summary>What this node remembers about its PostgreSQL server in addition to the latest probe.</summary>
 public sealed record ServerState
 {
-    /// <summary>What it was last known, started or told to be. Decides when it cannot be asked.</summary>
+    /// <summary>
+    /// The role that the server was last seen in, started in or promoted to. Used when the server cannot be queried.
+    /// </summary>
     public LocalRole Role { get; private init; } = LocalRole.Unknown;
 
-    /// <summary>A promotion was issued to the running postmaster.</summary>
+    /// <summary>Whether a promotion was issued to the running postmaster.</summary>
     public bool IsPromotionIssued { get; private init; }
 
     /// <summary>
-    /// The predecessor of this agent may have issued a promotion to the server that was found running: until that server is seen to be
-    /// primary, or is gone, it counts as one that may become writable.
+    /// Whether the previous agent process may have issued a promotion. The server counts as possibly writable until it
+    /// is seen to be primary or exits.
     /// </summary>
     public bool MayBePromoting { get; private init; }
 
-    /// <summary>The server that was last seen running, and the data directory that it was first seen with.</summary>
+    /// <summary>The postmaster that was last seen running, and its data directory when it was first seen.</summary>
     public (int Pid, FileIdentity Directory) Served { get; private init; }
 
     /// <summary>
-    /// What lies at the data directory's path is not what the server ran from, and this agent did not put it there: a mount that came
-    /// back, or somebody's copy. It may be older than what was acknowledged.
+    /// Whether something other than this agent replaced the data directory, for example a remount or a restore. The new
+    /// directory may lack acknowledged commits.
     /// </summary>
     public bool IsDirectoryReplaced { get; private init; }
 
-    /// <summary>A ladder that makes the local server unable to write is under way; nothing else touches the server.</summary>
+    /// <summary>Whether fencing is in progress. Nothing else may act on the server during that time.</summary>
     public bool IsBeingFenced { get; private init; }
 
-    /// <summary>The server was stopped by a fence while the store was silent: it may serve reads again, following nobody.</summary>
+    /// <summary>
+    /// Whether the server was fenced during a DCS outage. It may then be restarted read-only, without an upstream
+    /// server.
+    /// </summary>
     public bool WasFencedInSilence { get; private init; }
 
-    /// <summary>The last stop was this agent's own doing, so a missing process is no crash.</summary>
+    /// <summary>Whether this agent stopped the server, so that a missing postmaster is not a crash.</summary>
     public bool WasStoppedByAgent { get; private init; }
 
-    /// <summary>When a start last failed, as what, and what was said.</summary>
+    /// <summary>The last failed start; null if there is none to back off from.</summary>
     public StartFailure? StartFailed { get; private init; }
 
-    /// <summary>When this agent last started the server as primary; null: it did not, or that server has ended.</summary>
+    /// <summary>
+    /// When this agent started the server as primary; null if it did not, or if that server has exited.
+    /// </summary>
     public Instant? PrimaryStartedAt { get; private init; }
 
-    /// <summary>How often in a row such a server has ended by itself within a <c>ttl</c> of its start.</summary>
+    /// <summary>How many times in a row the primary has exited by itself within <c>ttl</c> of its start.</summary>
     public int ShortLives { get; private init; }
 
-    /// <summary>Creating or repairing the data directory last failed then.</summary>
+    /// <summary>When creating or repairing the data directory last failed.</summary>
     public Instant? RepairFailedAt { get; private init; }
 
     public FailedCopies FailedCopies { get; private init; }
 
-    /// <summary>Some role was established in this process: a missing server is a crash, not a server that never ran.</summary>
+    /// <summary>
+    /// Whether the server has answered a query since this agent started. A missing postmaster then indicates a crash.
+    /// </summary>
     public bool HasAnswered { get; private init; }
 
-    /// <summary>Since when the server is up and takes no connections; null while it does, or is not there.</summary>
+    /// <summary>Since when the server has been running but rejecting connections; otherwise null.</summary>
     public Instant? StartingSince { get; private init; }
 
-    /// <summary>Parameters that wait for a restart of PostgreSQL.</summary>
+    /// <summary>The changed parameters that require a restart of PostgreSQL.</summary>
     public ImmutableArray<PendingParameter> PendingRestart { get; private init; } = [];
 
-    /// <summary>What the running server was last told to be; null: nothing yet since its start.</summary>
+    /// <summary>
+    /// The configuration last applied to the running server; null if none was applied since its start.
+    /// </summary>
     public AppliedConfiguration? Applied { get; private init; }
 
-    /// <summary>When it was last told to stream from another server than before.</summary>
+    /// <summary>When the upstream server was last changed.</summary>
     public Instant? FollowsAnotherSince { get; private init; }
 
     /// <summary>
-    /// The last of the operator's reloads that the running server has heard of, or that came before its start. Null: it was found
-    /// running, and what it was told by whom is not known.
+    /// The number of reload requests that the running server reflects, including those before its start. Null if the
+    /// agent found the server already running.
     /// </summary>
     public long? ReloadsTold { get; private init; }
 
-    /// <summary>A restarted agent found no server: that is no crash.</summary>
+    /// <summary>Records that the agent found no server at startup, which does not count as a crash.</summary>
     internal ServerState FoundStopped() => this with { WasStoppedByAgent = true };
 
-    /// <summary>A restarted agent found a server.</summary>
-    /// <param name="mayBePromoting">It looks like a standby, and a deadline was left for a primary.</param>
+    /// <summary>Records that the agent found a running server at startup.</summary>
+    /// <param name="mayBePromoting">
+    /// Whether the server appears to be a standby although the lease guard has a deadline for a primary.
+    /// </param>
     internal ServerState FoundRunning(bool mayBePromoting) => this with { MayBePromoting = mayBePromoting };
 
-    /// <summary>It runs, from this directory.</summary>
-    internal ServerState Runs(int pid, FileIdentity directory) =>
-        Served.Pid == pid && Served.Directory.IsKnown
-            ? this
-            : this with
-            {
-                Served = (pid, directory),
-                IsDirectoryReplaced = false,
-                PendingRestart = Served.Pid == pid ? PendingRestart : [], // it has read everything
-            };
+    /// <summary>Records that the given postmaster is running from the given directory.</summary>
+    internal ServerState Runs(int pid, FileIdentity directory)
+    {
+        if (Served.Pid == pid && Served.Directory.IsKnown)
+        {
+            return this;
+        }
 
-    /// <summary>Nothing runs, and another directory lies where the server's was. Once: what is found out about it holds until it changes again.</summary>
+        return this with
+        {
+            Served = (pid, directory),
+            IsDirectoryReplaced = false,
+            PendingRestart = Served.Pid == pid ? PendingRestart : [], // a new postmaster has read all parameters
+        };
+    }
+
+    /// <summary>
+    /// Records that the server is down and that its data directory was replaced. The new identity is stored, so that
+    /// each replacement is handled once.
+    /// </summary>
     internal ServerState Lost(FileIdentity nowThere, bool isOwnWork) =>
         this with
         {
@@ -97,7 +118,7 @@ public sealed record ServerState
             IsDirectoryReplaced = !isOwnWork,
         };
 
-    /// <summary>No server runs.</summary>
+    /// <summary>Records that no server is running.</summary>
     internal ServerState WentDown(long reloads) =>
         this with
         {
@@ -109,20 +130,25 @@ public sealed record ServerState
             StartingSince = null,
         };
 
-    /// <summary>One that this agent had started as primary has ended. If it comes up and dies again and again it must not keep the lead for ever.</summary>
-    internal ServerState PrimaryEnded(Instant at, TimeSpan shortLife) =>
-        PrimaryStartedAt is not { } started
-            ? this
-            : this with
-            {
-                PrimaryStartedAt = null,
-                ShortLives = WasStoppedByAgent || at >= started + shortLife ? 0 : ShortLives + 1,
-            };
+    /// <summary>
+    /// Records the exit of a primary that this agent started. Early exits are counted, because a primary in a crash
+    /// loop must not keep the leader lock forever.
+    /// </summary>
+    internal ServerState PrimaryEnded(Instant at, TimeSpan shortLife)
+    {
+        if (PrimaryStartedAt is not { } started)
+        {
+            return this;
+        }
 
-    /// <summary>It is up, and takes no connections yet.</summary>
+        var isEarlyCrash = !WasStoppedByAgent && at < started + shortLife;
+        return this with { PrimaryStartedAt = null, ShortLives = isEarlyCrash ? ShortLives + 1 : 0 };
+    }
+
+    /// <summary>Records that the server is running but rejects connections.</summary>
     internal ServerState BeganToStart(Instant at) => this with { StartingSince = StartingSince ?? at };
 
-    /// <summary>It answers.</summary>
+    /// <summary>Records that the server answered the probe query.</summary>
     internal ServerState Answers(bool inRecovery)
     {
         var answering = this with
@@ -133,19 +159,16 @@ public sealed record ServerState
             StartingSince = null,
             FailedCopies = default,
         };
-        return !inRecovery
-                ? answering with
-                {
-                    Role = LocalRole.Primary,
-                    IsPromotionIssued = false,
-                    MayBePromoting = false,
-                }
-            // A promotion that was issued may take effect at any moment: until it is seen to have, count it as writable.
-            : IsPromotionIssued ? answering
-            : answering with { Role = LocalRole.Replica };
+        if (!inRecovery)
+        {
+            return answering with { Role = LocalRole.Primary, IsPromotionIssued = false, MayBePromoting = false };
+        }
+
+        // An issued promotion can take effect at any moment, so the server still counts as writable.
+        return IsPromotionIssued ? answering : answering with { Role = LocalRole.Replica };
     }
 
-    /// <summary>It is about to be promoted, or started as primary.</summary>
+    /// <summary>Records that the server is about to be promoted or started as primary.</summary>
     internal ServerState BecomesWritable(bool byPromotion) =>
         this with
         {
@@ -155,7 +178,7 @@ public sealed record ServerState
 
     internal ServerState PromotionFailed() => this with { IsPromotionIssued = false };
 
-    /// <summary>It comes up, or did.</summary>
+    /// <summary>Records that the server has started or is still starting.</summary>
     internal ServerState Started(bool asPrimary, Instant at) =>
         this with
         {
@@ -170,18 +193,18 @@ public sealed record ServerState
     internal ServerState DidNotStart(bool asPrimary, string detail, Instant at) =>
         this with
         {
-            StartFailed = new(at, asPrimary, detail),
+            StartFailed = new StartFailure(at, asPrimary, detail),
         };
 
-    /// <summary>Nothing that failed before holds up what comes now.</summary>
+    /// <summary>Clears all backoffs after failed starts and repairs.</summary>
     internal ServerState MayTryAgain() => MayStartAgain().MayRepair();
 
-    /// <summary>It may be started again at once: another leads.</summary>
+    /// <summary>Clears the backoffs for starts and replica creation, for example after a change of leader.</summary>
     internal ServerState MayStartAgain() => this with { StartFailed = null, FailedCopies = default };
 
     internal ServerState Stopped() => this with { WasStoppedByAgent = true };
 
-    /// <summary>It was started on a copy of another's data.</summary>
+    /// <summary>Records that a newly created replica was started.</summary>
     internal ServerState StartedOnCopy() =>
         this with
         {
@@ -200,7 +223,7 @@ public sealed record ServerState
             WasStoppedByAgent = true,
         };
 
-    /// <summary>This node leads: a fence that came before is over and done with.</summary>
+    /// <summary>Records that this node is the leader, so an earlier fence no longer matters.</summary>
     internal ServerState Leads() => this with { WasFencedInSilence = false };
 
     internal ServerState RepairFailed(Instant at) => this with { RepairFailedAt = at };
@@ -211,10 +234,12 @@ public sealed record ServerState
             FailedCopies = FailedCopies.AndAnother(leader, took, loopWait),
         };
 
-    /// <summary>The next attempt to repair or to copy may begin at once.</summary>
+    /// <summary>Allows the next repair or replica creation to begin immediately.</summary>
     internal ServerState MayRepair() => this with { RepairFailedAt = null };
 
-    /// <summary>Its files may name what it is about to be told, however that ends.</summary>
+    /// <summary>
+    /// Marks the applied configuration as uncertain, because the files may change even if the attempt fails.
+    /// </summary>
     internal ServerState ConfigurationBegun() =>
         this with
         {
@@ -237,10 +262,10 @@ public sealed record ServerState
     }
 }
 
-/// <summary>What the local server is, as far as it matters for safety.</summary>
+/// <summary>The role of the local server for safety decisions.</summary>
 public enum LocalRole
 {
-    /// <summary>Never learnt: treated as possibly writable (S6).</summary>
+    /// <summary>The role is unknown, so the server counts as possibly writable (S6 in docs/invariants.md).</summary>
     Unknown,
     Replica,
     Primary,

@@ -3,7 +3,7 @@ namespace HaAgent.Core.Server;
 /// <summary>Whether a replica has the WAL from the <c>restart_lsn</c> of its copy of a logical slot onwards.</summary>
 public enum SlotWalState
 {
-    /// <summary>It could not be checked, or the replica has not yet replayed up to the slot.</summary>
+    /// <summary>The check failed, or the replica has not yet replayed up to the slot's position.</summary>
     Unknown,
 
     /// <summary>The replica has all WAL segments and auxiliary files that decoding needs.</summary>

@@ -9,7 +9,8 @@ namespace HaAgent.Core.Server;
 /// </remarks>
 internal static class SourceLoss
 {
-    /// <returns>What is known, for the operator. Null if the local server has every commit.</returns>
+    /// <summary>Describes why commits could be lost.</summary>
+    /// <returns>Text for the operator; null if the local server has every commit.</returns>
     public static string? Describe(SourceSurvey survey)
     {
         if (First(survey, SourceHostState.Primary) is { } primary)
@@ -44,10 +45,11 @@ internal static class SourceLoss
     public static SourceHost? First(SourceSurvey survey, SourceHostState state) =>
         survey.Hosts.FirstOrDefault(host => host.State == state);
 
-    /// <summary>A host that may have been started as primary after the shutdown.</summary>
+    /// <summary>Finds a host that cannot be queried and may have been started as primary after the shutdown.</summary>
     private static SourceHost? UnaccountedHost(SourceSurvey survey)
     {
-        // A standby of the source would follow such a primary and show its WAL. So one dead host does not block.
+        // A standby of the source would follow such a primary and show its WAL. If one answers, an unreachable host
+        // therefore does not block the promotion.
         var hasWitness = First(survey, SourceHostState.Standby) is not null;
         return First(survey, SourceHostState.Rejected)
             ?? (hasWitness ? null : First(survey, SourceHostState.Unreachable));

@@ -9,18 +9,18 @@ namespace HaAgent.Core.Server;
 /// <param name="EndsWithShutdown">The last local record is a shutdown checkpoint. False if that is unknown.</param>
 public sealed record SourceSurvey(ImmutableArray<SourceHost> Hosts, Lsn Received, bool EndsWithShutdown);
 
-/// <summary>The answer of one host of the source cluster.</summary>
-/// <param name="Address">Connects to this host only.</param>
-/// <param name="Position">The end of its WAL. Unknown unless it is a primary or a standby.</param>
-/// <param name="Error">Why it gave no position; otherwise empty.</param>
+/// <summary>The result of querying one host of the source cluster.</summary>
+/// <param name="Address">The address of this host alone.</param>
+/// <param name="Position">The end of the host's WAL; unknown unless it is a primary or a standby.</param>
+/// <param name="Error">Why the host reported no position; otherwise empty.</param>
 public sealed record SourceHost(Upstream Address, SourceHostState State, Lsn Position = default, string Error = "");
 
 public enum SourceHostState
 {
-    /// <summary>It accepts writes.</summary>
+    /// <summary>The server accepts writes.</summary>
     Primary,
 
-    /// <summary>It is in recovery.</summary>
+    /// <summary>The server is in recovery.</summary>
     Standby,
 
     /// <summary>The connection was refused: nothing listens on the port.</summary>

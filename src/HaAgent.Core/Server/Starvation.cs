@@ -2,14 +2,20 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>The leader has more WAL than this replica, and nothing of it has arrived.</summary>
-/// <param name="Position">Where the replica has stood all the time.</param>
+/// <summary>Records that a replica is behind the leader and is not receiving any WAL.</summary>
+/// <param name="Position">The replica's LSN, which has not changed since <see cref="Since"/>.</param>
 public sealed record Starvation(Instant Since, Lsn Position)
 {
-    /// <param name="leader">What the leader has published; unknown: there is nobody to get WAL from.</param>
-    /// <returns>Null: nothing is known to be missing.</returns>
-    internal static Starvation? After(Starvation? before, Instant at, Lsn position, Lsn leader) =>
-        !position.IsKnown || !leader.IsKnown || position >= leader ? null
-        : before?.Position == position ? before
-        : new(at, position);
+    /// <summary>Updates the stall from a new probe.</summary>
+    /// <param name="leader">The leader's published LSN; unknown if there is no leader to stream from.</param>
+    /// <returns>Null unless the replica is known to be behind.</returns>
+    internal static Starvation? After(Starvation? before, Instant at, Lsn position, Lsn leader)
+    {
+        if (!position.IsKnown || !leader.IsKnown || position >= leader)
+        {
+            return null;
+        }
+
+        return before?.Position == position ? before : new Starvation(at, position);
+    }
 }

@@ -3,7 +3,10 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A program of the operator that makes the first data directory of a new cluster, in place of initdb: <c>bootstrap.method</c>.</summary>
+/// <summary>
+/// A custom bootstrap method (<c>bootstrap.method</c>): an operator's command that creates the first data directory of
+/// a cluster in place of initdb.
+/// </summary>
 public sealed record BootstrapMethod
 {
     private static readonly string[] Own =
@@ -19,13 +22,16 @@ public sealed record BootstrapMethod
 
     public required OperatorsProgram Program { get; init; }
 
-    /// <summary><c>recovery_conf</c>: from where WAL comes, and where its replay ends. Empty: none is replayed but what the program has left.</summary>
+    /// <summary>
+    /// The <c>recovery_conf</c> section, with the WAL source and the recovery target. If it is empty, only the WAL that
+    /// the command left behind is replayed.
+    /// </summary>
     public JsonObject RecoveryConf { get; private init; } = [];
 
-    /// <summary><c>keep_existing_recovery_conf</c>: the program writes the recovery settings itself.</summary>
+    /// <summary>Whether the command writes the recovery settings itself (<c>keep_existing_recovery_conf</c>).</summary>
     public bool KeepsRecoveryConf { get; private init; }
 
-    /// <summary><c>no_params</c>: it is not told the scope and the data directory.</summary>
+    /// <summary>Whether to omit the <c>--scope</c> and <c>--datadir</c> arguments (<c>no_params</c>).</summary>
     private bool TakesOwnOptionsOnly { get; init; }
 
     public IEnumerable<string> Arguments(string scope, string dataDirectory) =>
@@ -34,9 +40,10 @@ public sealed record BootstrapMethod
             .Concat(TakesOwnOptionsOnly ? [] : [$"--scope={scope}", $"--datadir={dataDirectory}"])
             .Concat(Program.Options);
 
+    /// <summary>Reads the configured method.</summary>
     /// <param name="bootstrap">The <c>bootstrap</c> section.</param>
-    /// <returns>Null: initdb. So does a method that has no command.</returns>
-    /// <exception cref="ConfigurationException">The command cannot be split into words.</exception>
+    /// <returns>Null if initdb is to be used, which includes a method without a command.</returns>
+    /// <exception cref="ConfigurationException">The command cannot be split into arguments.</exception>
     public static BootstrapMethod? Read(JsonObject? bootstrap)
     {
         if (
@@ -49,7 +56,7 @@ public sealed record BootstrapMethod
             return null;
         }
 
-        return new()
+        return new BootstrapMethod
         {
             Name = name,
             Program = OperatorsProgram.Read(section, otherwise: "", Own, "bootstrap." + name),

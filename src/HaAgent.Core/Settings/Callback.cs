@@ -2,7 +2,7 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>Which of <c>postgresql.callbacks</c>.</summary>
+/// <summary>The events for which <c>postgresql.callbacks</c> can configure a command.</summary>
 public enum CallbackKind
 {
     OnStart,
@@ -12,16 +12,19 @@ public enum CallbackKind
     OnRoleChange,
 }
 
-/// <summary>News of the local server, for the operator's scripts.</summary>
-/// <param name="Role">What the server is; after a stop, what it was.</param>
+/// <summary>One invocation of a callback.</summary>
+/// <param name="Role">The role of the server; after a stop, the role that it had.</param>
 public sealed record Callback(CallbackKind Kind, PostgresRole Role)
 {
-    /// <summary>It runs as primary by this word: no longer true once it has stopped or is something else.</summary>
+    /// <summary>
+    /// Whether the callback reports a running primary. Such a callback is obsolete once the server stops or changes its
+    /// role.
+    /// </summary>
     public bool TellsOfAPrimary =>
         Role == PostgresRole.Primary
         && Kind is CallbackKind.OnStart or CallbackKind.OnRestart or CallbackKind.OnRoleChange;
 
-    /// <summary>As settings and scripts know it.</summary>
+    /// <summary>Returns the name of the callback in the settings and in the script's arguments.</summary>
     public static string Name(CallbackKind kind) =>
         kind switch
         {
@@ -33,7 +36,7 @@ public sealed record Callback(CallbackKind Kind, PostgresRole Role)
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    /// <summary>What a script is given after its own words.</summary>
+    /// <summary>Returns the arguments that are appended to the configured command: action, role and scope.</summary>
     public IEnumerable<string> Arguments(string scope) => [Name(Kind), Wire.RoleText(Role), scope];
 
     public override string ToString() => $"{Name(Kind)} {Wire.RoleText(Role)}";

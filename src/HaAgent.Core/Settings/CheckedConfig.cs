@@ -5,31 +5,36 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// The result of validating a dynamic configuration. Writers reject <paramref name="Invalid"/>; agents use
-/// <paramref name="Document"/>.
+/// The result of validating a dynamic configuration. A tool that writes the configuration rejects it if
+/// <see cref="Invalid"/> is not empty. An agent that reads it uses <see cref="Document"/>.
 /// </summary>
 /// <param name="Document">
-/// A copy in which each invalid setting has its last good value, or is left out if it has none.
+/// A copy in which each invalid setting has its last valid value, or is omitted if it has none.
 /// </param>
-/// <param name="Invalid">In the order of the document.</param>
+/// <param name="Invalid">The invalid settings, in document order.</param>
 public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSetting> Invalid)
 {
-    /// <summary>The invalid settings that decide who may be primary, so that a guessed value is not safe.</summary>
+    /// <summary>
+    /// The invalid settings that affect which member may be primary. Guessing their values is unsafe.
+    /// </summary>
     public IEnumerable<InvalidSetting> Critical => Invalid.Where(IsCritical);
 
-    /// <summary>Validates a document. Never throws, and changes none of its arguments.</summary>
-    /// <param name="lastGood">The configuration in force until now; null if there is none.</param>
-    /// <param name="catalog">Null if no server's catalog is known.</param>
+    /// <summary>Validates a document. Never throws and does not modify its arguments.</summary>
+    /// <param name="lastGood">The configuration that was in effect until now; null if there is none.</param>
+    /// <param name="catalog">The server's parameter catalog; null if it is not known.</param>
     public static CheckedConfig Of(JsonObject document, JsonObject? lastGood = null, IParameterCatalog? catalog = null)
     {
         var checker = new Checker(catalog);
         var repaired = checker.Repair(document, lastGood, DynamicSchema.RootRule, []);
-        return new(repaired, [.. checker.Invalid]);
+        return new CheckedConfig(repaired, [.. checker.Invalid]);
     }
 
-    /// <summary>Adds the consequences of the invalid settings to what was read from <see cref="Document"/>.</summary>
+    /// <summary>
+    /// Adds the consequences of the invalid settings to the settings that were read from <see cref="Document"/>.
+    /// </summary>
     /// <param name="hasLastGood">
-    /// False if the replacements are only this member's guess. With a <see cref="Critical"/> one, it must not lead.
+    /// False if the substituted values are only this member's guess. The member must then not become leader while a
+    /// <see cref="Critical"/> setting is invalid.
     /// </param>
     public HaSettings Annotate(HaSettings settings, bool hasLastGood)
     {
@@ -70,16 +75,18 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         setting.Path switch
         {
             [var key] when key == "ignore_slots" || DynamicSchema.IsSlotSection(key) => KeptSlot.Any,
-            [var key, var name] when DynamicSchema.IsSlotSection(key) => new(name),
+            [var key, var name] when DynamicSchema.IsSlotSection(key) => new KeptSlot(name),
             _ => null,
         };
 
     private sealed class Checker(IParameterCatalog? catalog)
     {
-        /// <summary>Far enough below the 64 levels that the JSON parser reads.</summary>
+        /// <summary>The maximum nesting of a value, well below the JSON parser's limit of 64 levels.</summary>
         private const int DeepestValue = 24;
 
-        /// <summary>The HA loop checks each new document, which takes time quadratic in the number of keys.</summary>
+        /// <summary>
+        /// Limits the time that the HA loop spends on validation, which is quadratic in the number of keys.
+        /// </summary>
         private const int MostKeys = 1000;
 
         public List<InvalidSetting> Invalid { get; } = [];
@@ -114,7 +121,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 ? section?.LastOrDefault(pair => pair.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value
                 : section?[name];
 
-        // It may have been accepted before the catalog was known.
+        // Validate the previous value again, because it may have been accepted before the catalog was known.
         private bool IsStillGood(JsonNode value, SettingRule rule, ImmutableArray<string> path, out JsonNode? good) =>
             new Checker(catalog).TryAccept(value, null, rule, path, out good);
 
@@ -131,7 +138,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             {
                 Invalid.Add(invalid);
 
-                // Patroni members raise such a time to their minimum. All members must agree on it.
+                // Keep a timing value that is too low. Patroni raises it to the minimum, and all members must agree.
                 if (!(rule.IsTiming && invalid.IsBelowMinimum))
                 {
                     return false;
@@ -154,22 +161,26 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             var hasCheckedChildren = value is JsonObject && rule.Children is not null;
             if (!IsCleanText(path[^1]) || (!hasCheckedChildren && !IsClean(value, DeepestValue)))
             {
-                return new(path, null, $"must be valid Unicode without NUL, nested at most {DeepestValue} levels deep");
+                return new InvalidSetting(
+                    path,
+                    null,
+                    $"must be valid Unicode without NUL, nested at most {DeepestValue} levels deep"
+                );
             }
 
             if (hasCheckedChildren && value is JsonObject { Count: > MostKeys })
             {
-                return new(path, null, $"must have at most {MostKeys} keys");
+                return new InvalidSetting(path, null, $"must have at most {MostKeys} keys");
             }
 
             if (value is null)
             {
-                return rule.RejectsNull ? new(path, "null", rule.Requirement) : null;
+                return rule.RejectsNull ? new InvalidSetting(path, "null", rule.Requirement) : null;
             }
 
             if (!rule.Accepts(value))
             {
-                return new(path, Describe(value, rule.ShowsValue), rule.Requirement)
+                return new InvalidSetting(path, Describe(value, rule.ShowsValue), rule.Requirement)
                 {
                     IsBelowMinimum = rule.IsBelowMinimum(value),
                 };
@@ -180,8 +191,9 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 return null;
             }
 
-            // A misspelled name may hold a command. The catalog rules out no value of a string parameter.
-            return new(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
+            // Hide the value of an unknown parameter, which may be a misspelled command with secrets. A known parameter
+            // that fails this check is never a string, so its value is safe to show.
+            return new InvalidSetting(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
         }
 
         private static string Describe(JsonNode value, bool showsValue) =>

@@ -3,17 +3,17 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A setting of the dynamic configuration through which its author can run code on the members.</summary>
-/// <param name="Path">The keys that lead to it, from the root of the document.</param>
-/// <param name="Value">May hold secrets.</param>
+/// <summary>A dynamic setting that lets its author run code on the members.</summary>
+/// <param name="Path">The keys from the root of the document to the setting.</param>
+/// <param name="Value">The value, which may contain secrets.</param>
 public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
 {
     private const int LongestKey = 80;
     private const int MostNames = 20;
 
     /// <summary>
-    /// The address of a standby cluster's source. It runs nothing itself, but that server receives the replication and
-    /// rewind passwords, and supplies the data directory.
+    /// Whether this is the address of a standby cluster's source. The address runs no code, but that server receives
+    /// the replication and rewind passwords and supplies the data directory.
     /// </summary>
     public bool IsSourceAddress => Path is ["standby_cluster", "host" or "port"];
 
@@ -23,7 +23,7 @@ public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
     /// <summary>The dotted path, on one line and safe to log. The value is never shown.</summary>
     public override string ToString() => Name(Path);
 
-    /// <summary>The first dotted paths, separated by commas.</summary>
+    /// <summary>Formats the paths of up to 20 settings as a comma-separated list.</summary>
     public static string Names(IEnumerable<CommandSetting> settings)
     {
         var names = settings.Select(setting => setting.ToString()).Distinct().Take(MostNames + 1).ToList();

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using static HaAgent.Core.Settings.DynamicSchema;
 
 namespace HaAgent.Core.Settings;
 
@@ -25,11 +24,14 @@ public static partial class CommandSettings
         "pglogical_output",
     ];
 
-    /// <param name="document">The dynamic configuration; null: there is none.</param>
+    /// <summary>Finds all command settings of a document.</summary>
+    /// <param name="document">The dynamic configuration; may be null.</param>
     public static IEnumerable<CommandSetting> In(JsonObject? document) => document is null ? [] : Find(document, []);
 
-    /// <summary>The command settings that were added, changed or removed.</summary>
-    /// <remarks>Removing all of <c>standby_cluster</c> does not count: that is <c>promote-cluster</c>.</remarks>
+    /// <summary>Finds the command settings that were added, changed or removed.</summary>
+    /// <remarks>
+    /// Removing the whole <c>standby_cluster</c> section does not count, because <c>promote-cluster</c> does that.
+    /// </remarks>
     public static IEnumerable<CommandSetting> Changed(JsonObject? before, JsonObject after)
     {
         var isPromotion = after[StandbySection] is null;
@@ -39,7 +41,7 @@ public static partial class CommandSettings
         return In(after).Where(setting => !setting.IsIn(before)).Concat(removed);
     }
 
-    /// <summary>A copy of the document without some of its command settings.</summary>
+    /// <summary>Returns a copy of the document without the given command settings.</summary>
     public static JsonObject Without(JsonObject document, IEnumerable<CommandSetting> settings)
     {
         var copy = document.DeepClone().AsObject();
@@ -49,21 +51,24 @@ public static partial class CommandSettings
             section?.Remove(setting.Path[^1]);
             if (section is not null && IsSlotPlugin(setting.Path))
             {
-                // Otherwise it would describe a physical slot, and the logical slot of that name would be dropped.
+                // Without a plugin the entry would describe a physical slot, and the logical slot would be dropped.
                 section["type"] = "logical";
             }
         }
 
         if (StandbyCluster.In(document) is not null && StandbyCluster.In(copy) is null)
         {
-            // A section without a source does not count, and the standby cluster would promote itself.
+            // A section without a WAL source is ignored, so the standby cluster would promote itself.
             copy[StandbySection]!["restore_command"] = "exit 1";
         }
 
         return copy;
     }
 
-    /// <summary>Parameter names ignore case, so <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>.</summary>
+    /// <summary>
+    /// Counts the keys that match the setting's name case-insensitively. Parameter names ignore case, so adding
+    /// <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>.
+    /// </summary>
     private static int Spellings(CommandSetting setting, JsonObject? document) =>
         (setting.SectionIn(document) ?? []).Count(pair =>
             pair.Key.Equals(setting.Path[^1], StringComparison.OrdinalIgnoreCase)
@@ -92,8 +97,8 @@ public static partial class CommandSettings
         path switch
         {
             ["postgresql" or StandbySection] => true,
-            ["postgresql", var key] => key is "callbacks" or "recovery_conf" || IsParameterSection(key),
-            [_] or [_, _] => IsSlotSection(path[0]),
+            ["postgresql", var key] => key is "callbacks" or "recovery_conf" || DynamicSchema.IsParameterSection(key),
+            [_] or [_, _] => DynamicSchema.IsSlotSection(path[0]),
             _ => false,
         };
 
@@ -102,7 +107,10 @@ public static partial class CommandSettings
         {
             ["postgresql" or StandbySection] => !Truthy.Is(value),
             ["postgresql", var key] => IsHarmlessSwitch(key) && value is JsonValue,
-            ["postgresql", var section, var name] when IsParameterSection(section) => IsHarmlessParameter(name, value),
+            ["postgresql", var section, var name] when DynamicSchema.IsParameterSection(section) => IsHarmlessParameter(
+                name,
+                value
+            ),
             ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInert(value),
             [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInert(value),
             ["postgresql" or StandbySection, ..] => false,
@@ -121,19 +129,22 @@ public static partial class CommandSettings
 
     private static bool IsHarmlessParameter(string name, JsonNode value)
     {
-        if (!IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInert(value))
+        if (!DynamicSchema.IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInert(value))
         {
             return false;
         }
 
-        // The name of an extension's parameter says nothing: plperl.on_init runs code.
+        // The name of an extension's parameter does not show whether it is dangerous: plperl.on_init runs code.
         return name.Split('.') is not [var extension, _]
             || HarmlessExtensions.Contains(extension, StringComparer.OrdinalIgnoreCase)
             || ValueParsers.Bool(value) is not null
             || NumberWithUnit().IsMatch(ValueParsers.Text(value) ?? "");
     }
 
-    /// <summary>It cannot end its line or its quotes in postgresql.conf, whichever agent writes that file.</summary>
+    /// <summary>
+    /// Whether the value cannot break out of its line or its quotes in postgresql.conf, whether HaAgent or Patroni
+    /// writes the file.
+    /// </summary>
     private static bool IsInert(JsonNode? value)
     {
         if (value is JsonArray items)
@@ -146,7 +157,7 @@ public static partial class CommandSettings
 
     /// <summary>PostgreSQL loads an output plugin as a shared library, from any path.</summary>
     private static bool IsSlotPlugin(ImmutableArray<string> path) =>
-        path is [var section, _, "plugin"] && IsSlotSection(section);
+        path is [var section, _, "plugin"] && DynamicSchema.IsSlotSection(section);
 
     [GeneratedRegex(
         @"\A(include|unix_socket_)|(command|library|libraries|provider|conninfo|path|file|filename|dir|directory)\z",

@@ -1,13 +1,14 @@
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// A user's mistake in the configuration: which setting, what it holds, what to do. Never shown with a stack trace.
+/// A configuration error. The message names the setting, its value and the remedy, and is shown without a stack trace.
 /// </summary>
 public sealed class ConfigurationException : Exception
 {
-    /// <param name="setting">Full path, e.g. <c>restapi.listen</c>.</param>
-    /// <param name="value">What it holds, as text; null when missing or secret.</param>
-    /// <param name="remedy">A sentence that tells what to do.</param>
+    /// <summary>Creates an error about one setting.</summary>
+    /// <param name="setting">The full path, for example <c>restapi.listen</c>.</param>
+    /// <param name="value">The value as text; null if it is missing or secret.</param>
+    /// <param name="remedy">A sentence that says how to fix the error.</param>
     public ConfigurationException(string setting, string? value, string remedy)
         : base(Printable(setting) + (value is null ? $": {remedy}" : $" = '{Printable(value)}': {remedy}"))
     {
@@ -15,7 +16,7 @@ public sealed class ConfigurationException : Exception
         Value = value;
     }
 
-    /// <summary>For errors whose text is contract.</summary>
+    /// <summary>Creates an error with a fixed message, such as one that Patroni defines.</summary>
     public ConfigurationException(string text)
         : base(text) { }
 
@@ -29,13 +30,13 @@ public sealed class ConfigurationException : Exception
     public string? Setting { get; }
     public string? Value { get; }
 
-    /// <summary>For errors whose text is contract and whose setting is known.</summary>
+    /// <summary>Creates an error with a fixed message about a known setting.</summary>
     public static ConfigurationException WithText(string setting, string? value, string text) =>
-        new(setting, value, text, true);
+        new(setting, value, text, _: true);
 
     /// <summary>
-    /// A value for a message: on one line, cut after 300 characters, and without the <c>user:password</c> of an address
-    /// or what follows <c>password:</c> or <c>password=</c>.
+    /// Prepares a value for a message: escapes control characters, truncates it to 300 characters, and masks the
+    /// <c>user:password</c> of a URL and anything after <c>password:</c> or <c>password=</c>.
     /// </summary>
     public static string Printable(string value)
     {

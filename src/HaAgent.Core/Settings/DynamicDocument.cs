@@ -14,6 +14,7 @@ namespace HaAgent.Core.Settings;
 /// </remarks>
 public static partial class DynamicDocument
 {
+    /// <summary>Parses a dynamic configuration.</summary>
     /// <returns>Null if the text is not a JSON object, or is nested more than 64 levels deep.</returns>
     public static JsonObject? Parse(string json)
     {

@@ -9,19 +9,13 @@ namespace HaAgent.Core.Settings;
 /// <remarks>docs/configuration-files.md has the same table for operators.</remarks>
 internal static partial class DynamicSchema
 {
-    /// <summary>Seconds. A call to etcd may last this long, and <c>grpc-timeout</c> holds 27 hours in ms.</summary>
-    public const int LongestTtl = 86_400;
-
-    /// <summary>Seconds. .NET timers throw above 49 days, and some waits above 24 days.</summary>
-    public const int LongestTimeout = 999_999;
-
     /// <summary>PostgreSQL's <c>MAX_BACKENDS</c>.</summary>
     private const int MostBackends = 262_143;
 
     private const int MegabytesPerSegment = 16;
     private const string SlotName = "1 to 63 lower-case letters, digits or underscores";
 
-    private static readonly SettingRule Timeout = Integer(0, LongestTimeout, "of seconds ");
+    private static readonly SettingRule Timeout = Integer(0, HaSettings.MaxTimeoutSeconds, "of seconds ");
 
     private static readonly SettingRule Command = new SettingRule(
         "must be a program and its arguments, with all quotes closed",
@@ -62,7 +56,7 @@ internal static partial class DynamicSchema
             "maximum_lag_on_syncnode" => Integer(-1, long.MaxValue, "of bytes "),
             "max_timelines_history" => Integer(0, int.MaxValue),
             "synchronous_node_count" => AtLeast(1, MostBackends, lowestTolerated: 0),
-            "synchronous_mode" => new("must be a boolean or quorum", IsSyncMode) { ShowsValue = true },
+            "synchronous_mode" => new SettingRule("must be a boolean or quorum", IsSyncMode) { ShowsValue = true },
             "synchronous_mode_strict" or "failsafe_mode" or "check_timeline" or "pause" => SettingRule.Boolean,
             _ when IsSlotSection(name) => Mapping(SlotRule).OrEmpty(),
             "ignore_slots" => new SettingRule("must be a list of mappings that describe slots", IsSlotList).OrEmpty(),
@@ -91,7 +85,7 @@ internal static partial class DynamicSchema
             "use_slots" or "use_pg_rewind" or "use_unix_socket" or "use_unix_socket_repl" => SettingRule.Boolean,
             "remove_data_directory_on_rewind_failure" => SettingRule.Boolean,
             "remove_data_directory_on_diverged_timelines" => SettingRule.Boolean,
-            "pg_ctl_timeout" => Integer(0, LongestTimeout, "of seconds ", "s"),
+            "pg_ctl_timeout" => Integer(0, HaSettings.MaxTimeoutSeconds, "of seconds ", "s"),
             "bin_dir" or "database" or "config_base_name" or "custom_conf" or "krbsrvname" => Line,
             "bin_name" => Mapping(_ => Line).OrEmpty(),
             "callbacks" => Mapping(_ => Command).OrEmpty(),
@@ -107,7 +101,7 @@ internal static partial class DynamicSchema
     {
         var rule = name.ToLowerInvariant() switch
         {
-            _ when !IsParameterName(name) => new("is not a valid parameter name", _ => false),
+            _ when !IsParameterName(name) => new SettingRule("is not a valid parameter name", _ => false),
             "max_connections" => AtLeast(25, MostBackends, lowestTolerated: 1),
             "max_wal_senders" => AtLeast(3, MostBackends, lowestTolerated: 0),
             "max_replication_slots" => AtLeast(4, MostBackends, lowestTolerated: 0),
@@ -117,12 +111,14 @@ internal static partial class DynamicSchema
             "wal_keep_segments" => AtLeast(1, int.MaxValue / MegabytesPerSegment, lowestTolerated: 0),
             "wal_keep_size" => AtLeast(MegabytesPerSegment, int.MaxValue, lowestTolerated: 0, "MB"),
             "track_commit_timestamp" or "wal_log_hints" => SettingRule.Boolean,
-            "wal_level" => new("must be replica or logical", v => IsOneOf(v, "replica", "hot_standby", "logical"))
+            "wal_level" => new SettingRule("must be replica or logical", value =>
+                IsOneOf(value, "replica", "hot_standby", "logical")
+            )
             {
                 IsBelowMinimum = value => IsOneOf(value, "minimal", "archive"),
                 ShowsValue = true,
             },
-            "hot_standby" => new("must be on", value => ValueParsers.Bool(value) == true)
+            "hot_standby" => new SettingRule("must be on", value => ValueParsers.Bool(value) == true)
             {
                 IsBelowMinimum = value => ValueParsers.Bool(value) == false,
                 ShowsValue = true,
@@ -147,10 +143,10 @@ internal static partial class DynamicSchema
     private static SettingRule SlotRule(string name) =>
         PermanentSlot.IsValidName(name)
             ? Slot
-            : new($"is not a slot name: use {SlotName}", _ => false) { RejectsNull = true };
+            : new SettingRule($"is not a slot name: use {SlotName}", _ => false) { RejectsNull = true };
 
     private static SettingRule Timing(TimeSpan minimum) =>
-        Integer((long)minimum.TotalSeconds, LongestTtl, "of seconds ") with
+        Integer((long)minimum.TotalSeconds, TimingRule.MaxSeconds, "of seconds ") with
         {
             Accepts = value => TimingRule.WholeSeconds(value) >= minimum.TotalSeconds,
             IsBelowMinimum = value => TimingRule.WholeSeconds(value) is not null,
@@ -217,7 +213,9 @@ internal static partial class DynamicSchema
         }
     }
 
-    /// <summary>What <c>guc-file.l</c> reads as a name. An extension's parameter has one dot.</summary>
+    /// <summary>
+    /// Matches a parameter name as PostgreSQL's <c>guc-file.l</c> does. An extension's parameter contains one dot.
+    /// </summary>
     [GeneratedRegex(@"^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)?\z")]
     private static partial Regex ParameterName();
 

@@ -4,16 +4,16 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// The <c>postgresql</c> section that is in force: dynamic configuration with the local one laid over it.
+/// Computes the effective <c>postgresql</c> section by overlaying the local configuration on the dynamic one.
 /// </summary>
 /// <remarks>
-/// Local values replace dynamic ones as a whole; only <c>parameters</c> are merged, and there local values of the
-/// controlled
-/// settings are dropped. <c>use_slots</c> is dynamic only; addresses, paths and credentials are local only.
+/// A local value replaces the dynamic value as a whole. Only <c>parameters</c> is merged key by key, ignoring local
+/// values of the <see cref="ControlledParameters"/>. <c>use_slots</c> is dynamic only. Addresses, paths and credentials
+/// are local only.
 /// </remarks>
 public static class EffectivePostgresql
 {
-    /// <summary>Settings that every member must agree on: only the dynamic configuration may give them.</summary>
+    /// <summary>The parameters that the agent controls. Values in the local configuration are ignored.</summary>
     public static readonly FrozenSet<string> ControlledParameters = new[]
     {
         "listen_addresses",
@@ -51,9 +51,12 @@ public static class EffectivePostgresql
         "cluster_name",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>Merges the dynamic and the local section.</summary>
     /// <param name="dynamic">The whole dynamic configuration.</param>
     /// <param name="local">The local <c>postgresql</c> section.</param>
-    /// <returns>A new section; <c>parameters</c> is always there and holds only what was configured, no defaults.</returns>
+    /// <returns>
+    /// A new section. It always has <c>parameters</c>, which contains the configured values and no defaults.
+    /// </returns>
     public static JsonObject Merge(JsonObject? dynamic, JsonObject? local)
     {
         var merged = new JsonObject();

@@ -1,11 +1,17 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>The settings that decisions look at: effective values, after limits and the timing rule.</summary>
-/// <remarks>Defaults and limits: spec, dynamic configuration. Built by <see cref="HaSettingsReader"/>.</remarks>
+/// <summary>The effective settings that the decision rules use, after defaults and limits are applied.</summary>
+/// <remarks>
+/// <see cref="HaSettingsReader"/> builds them. docs/configuration-files.md lists the defaults and limits.
+/// </remarks>
 public sealed record HaSettings
 {
+    /// <summary>The upper limit of timeout settings. .NET timers throw above 49 days, and some waits above 24.</summary>
+    internal const int MaxTimeoutSeconds = 999_999;
+
     public static readonly HaSettings Default = new();
 
     public TimeSpan Ttl { get; init; } = TimeSpan.FromSeconds(30);
@@ -13,84 +19,101 @@ public sealed record HaSettings
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Asked for below the peers' minimums: in force instead of the three above only while every member can keep it. Null: not
-    /// asked for.
+    /// The configured timing settings if they are below Patroni's minimums; otherwise null. They replace
+    /// <see cref="Timing"/> only while every member supports them.
     /// </summary>
     public Timing? Short { get; init; }
-    public ByteCount MaximumLagOnFailover { get; init; } = new(1048576);
+    public ByteCount MaximumLagOnFailover { get; init; } = ByteCount.FromMebibytes(1);
 
-    /// <summary>How long a leader may take to start after a crash before it yields; zero: yield at once if somebody can take over.</summary>
+    /// <summary>
+    /// How long a crashed primary may take to start before it gives up the leader lock. Zero means an immediate
+    /// failover if a candidate exists.
+    /// </summary>
     public TimeSpan PrimaryStartTimeout { get; init; } = TimeSpan.FromSeconds(300);
 
-    /// <summary>Zero: not set.</summary>
+    /// <summary>The time limit for a fast shutdown of the primary; zero if not set.</summary>
     public TimeSpan PrimaryStopTimeout { get; init; }
 
-    /// <summary>The dynamic configuration known here sets something besides the pause.</summary>
+    /// <summary>Whether the dynamic configuration contains any setting other than <c>pause</c>.</summary>
     public bool KnowsMoreThanPause { get; init; }
 
-    /// <summary>Whom the whole cluster follows; null: it has a primary of its own.</summary>
+    /// <summary>The source that this standby cluster follows; null if the cluster has its own primary.</summary>
     public StandbyCluster? Standby { get; init; }
 
-    /// <summary>Synchronous replication; off in a standby cluster.</summary>
+    /// <summary>The synchronous replication settings. The mode is always off in a standby cluster.</summary>
     public SyncSettings Sync { get; init; } = SyncSettings.Off;
 
-    /// <summary><c>failsafe_mode</c>: while the store is silent a primary may go on if every member agrees. Off in a standby cluster.</summary>
+    /// <summary>
+    /// Whether the primary may keep running during a DCS outage if every member acknowledges it (<c>failsafe_mode</c>).
+    /// Always off in a standby cluster.
+    /// </summary>
     public bool Failsafe { get; init; }
 
     /// <summary>
-    /// How long a replica waits for a leader whose key has expired, while WAL still arrives from it; zero: not at all, as in a standby cluster.
+    /// How long a replica delays an election while it still receives WAL from a leader whose lock has expired. Zero
+    /// disables the delay, and is always used in a standby cluster.
     /// </summary>
     public TimeSpan PrimaryRaceBackoff { get; init; }
 
-    /// <summary>Off in a standby cluster, whose timelines are begun elsewhere.</summary>
+    /// <summary>
+    /// Whether candidates on an older timeline are excluded. Always off in a standby cluster, whose source creates the
+    /// timelines.
+    /// </summary>
     public bool CheckTimeline { get; init; }
     public bool Pause { get; init; }
 
-    /// <summary>0: keep all.</summary>
+    /// <summary>The maximum number of lines in <c>/history</c>; 0 for no limit.</summary>
     public int MaxTimelinesHistory { get; init; }
     public TimeSpan MemberSlotsTtl { get; init; } = TimeSpan.FromMinutes(30);
     public bool UseSlots { get; init; } = true;
 
-    /// <summary>Slots that the cluster is to have at all times.</summary>
-    public System.Collections.Immutable.ImmutableArray<PermanentSlot> PermanentSlots { get; init; } = [];
+    /// <summary>The slots that the cluster must always have.</summary>
+    public ImmutableArray<PermanentSlot> PermanentSlots { get; init; } = [];
 
-    /// <summary>Slots that are never dropped, whoever made them.</summary>
-    public System.Collections.Immutable.ImmutableArray<KeptSlot> KeptSlots { get; init; } = [];
+    /// <summary>The patterns of slots that are never dropped.</summary>
+    public ImmutableArray<KeptSlot> KeptSlots { get; init; } = [];
     public bool UsePgRewind { get; init; }
     public bool RemoveDataDirectoryOnRewindFailure { get; init; }
     public bool RemoveDataDirectoryOnDivergedTimelines { get; init; }
 
-    /// <summary>A replica can be made while no other server runs: a method of <c>postgresql.create_replica_methods</c> has <c>no_leader</c>.</summary>
+    /// <summary>
+    /// Whether a replica can be created without a source server, because a method in
+    /// <c>postgresql.create_replica_methods</c> has <c>no_leader</c>.
+    /// </summary>
     public bool CopiesWithoutLeader { get; init; }
 
-    /// <summary>Wait for start-up, <c>postgresql.pg_ctl_timeout</c>.</summary>
+    /// <summary>How long to wait for the server to start (<c>postgresql.pg_ctl_timeout</c>).</summary>
     public TimeSpan PgCtlTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    public Settings.OperatorCommands Commands { get; init; } = Settings.OperatorCommands.None;
+    public OperatorCommands Commands { get; init; } = OperatorCommands.None;
 
-    /// <summary>How long a callback or <c>before_stop</c> may take, <c>haagent.script_timeout</c>.</summary>
+    /// <summary>How long a callback or <c>before_stop</c> may run (<c>haagent.script_timeout</c>).</summary>
     public TimeSpan ScriptTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>What the cluster asks for and this version cannot honour, by setting; empty when all is well.</summary>
-    /// <remarks>A node that cannot keep a promise about commits must not become leader while it is asked for.</remarks>
-    public System.Collections.Immutable.ImmutableArray<UnsupportedSetting> Unsupported { get; init; } = [];
+    /// <summary>The settings that this node cannot honor; normally empty.</summary>
+    /// <remarks>The node must not become leader while one of them endangers commits.</remarks>
+    public ImmutableArray<UnsupportedSetting> Unsupported { get; init; } = [];
 
-    /// <summary>The settings in the DCS that are invalid, and whose last good values are in force instead.</summary>
-    public System.Collections.Immutable.ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
+    /// <summary>The invalid settings in the DCS. Their last valid values are in effect instead.</summary>
+    public ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
 
-    /// <summary>This member's own tags: local configuration, not the store's.</summary>
+    /// <summary>This member's tags, from the local configuration.</summary>
     public Tags Tags { get; init; } = Tags.None;
 
-    /// <summary>Where this member's REST API is since a reload; null: where it was at the start.</summary>
+    /// <summary>This member's REST API URL if a reload changed it; otherwise null.</summary>
     public string? ApiUrl { get; init; }
 
-    /// <summary>Counts changes of anything that PostgreSQL's configuration files depend on.</summary>
+    /// <summary>A counter that increases whenever an input of PostgreSQL's configuration files changes.</summary>
     public long Serial { get; init; }
 
-    /// <summary>Counts the operator's reloads: with each the server reads its files again, whether any of them differs or not.</summary>
+    /// <summary>
+    /// The number of reloads that operators have requested. Each one reloads PostgreSQL, even if no file changed.
+    /// </summary>
     public long Reloads { get; init; }
 
-    /// <summary>A <c>bootstrap</c> section is there: this node may create a cluster.</summary>
+    /// <summary>
+    /// Whether the configuration has a <c>bootstrap</c> section, which allows this node to create a cluster.
+    /// </summary>
     public bool MayBootstrap { get; init; }
 
     public Timing Timing => new(Ttl, LoopWait, RetryTimeout);
@@ -102,6 +125,7 @@ public sealed record HaSettings
     }
 }
 
-/// <param name="Name">Full path, e.g. <c>synchronous_mode</c>.</param>
-/// <param name="EndangersCommits">Ignoring it could lose a promised commit.</param>
+/// <summary>A setting that this node cannot honor.</summary>
+/// <param name="Name">The full path, for example <c>postgresql.pre_promote</c>.</param>
+/// <param name="EndangersCommits">Whether ignoring the setting could lose acknowledged commits.</param>
 public sealed record UnsupportedSetting(string Name, string Value, bool EndangersCommits);

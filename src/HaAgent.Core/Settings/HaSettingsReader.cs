@@ -5,11 +5,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>Turns the dynamic and the local configuration into the values that decisions look at.</summary>
+/// <summary>Builds <see cref="HaSettings"/> from the dynamic and the local configuration.</summary>
 public static class HaSettingsReader
 {
-    /// <param name="dynamic">The stored document; null when there is none, which means defaults.</param>
-    /// <param name="local">This node's own configuration.</param>
+    /// <summary>Reads the effective settings. Configuration errors are returned, not thrown.</summary>
+    /// <param name="dynamic">The document in the DCS; null to use the defaults.</param>
+    /// <param name="local">This node's local configuration.</param>
     public static HaSettingsReading Read(JsonObject? dynamic, LocalSettings local)
     {
         var document = dynamic ?? [];
@@ -32,19 +33,41 @@ public static class HaSettingsReader
             return new HaSettingsReading.Rejected(mistake.Message);
         }
 
-        var shared = document["postgresql"] as JsonObject;
         notices.AddRange(TagsReader.Conflicts(local.Tags));
+        var keptSlots = KeptSlot.In(document).ToList();
+        var permanentSlots = PermanentSlot.Read(document, keptSlots, notices);
+        var settings = ReadClusterSettings(document).With(timing.Peers) with
+        {
+            Short = timing.Short,
+            PermanentSlots = permanentSlots,
+            KeptSlots = keptSlots.ToImmutableArray(),
+            UsePgRewind = Flag(postgresql["use_pg_rewind"]),
+            RemoveDataDirectoryOnRewindFailure = Flag(postgresql["remove_data_directory_on_rewind_failure"]),
+            RemoveDataDirectoryOnDivergedTimelines = Flag(postgresql["remove_data_directory_on_diverged_timelines"]),
+
+            // Invalid methods are ignored here. HaAgent.Postgres reports them.
+            CopiesWithoutLeader = ReplicaMethod
+                .Read(postgresql, _ => { }, StandbyCluster.In(document))
+                .Any(method => method.NeedsNoSource),
+            PgCtlTimeout = Seconds(postgresql["pg_ctl_timeout"], HaSettings.Default.PgCtlTimeout, unit: "s"),
+            Commands = commands,
+            ScriptTimeout = scriptTimeout,
+            Unsupported = UnsupportedSettings.In(document, commands),
+            Tags = TagsReader.Read(local.Tags),
+            MayBootstrap = local.HasBootstrap,
+        };
+        return new HaSettingsReading.Accepted(settings, notices.ToImmutable());
+    }
+
+    /// <summary>Reads the cluster-wide settings that the local configuration cannot override.</summary>
+    private static HaSettings ReadClusterSettings(JsonObject document)
+    {
         var defaults = HaSettings.Default;
+        var postgresql = document["postgresql"] as JsonObject;
         var standby = StandbyCluster.Read(document);
-        var kept = KeptSlot.In(document).ToList();
-        var permanent = PermanentSlot.Read(document, kept, notices);
-        var settings = new HaSettings
+        return new HaSettings
         {
             KnowsMoreThanPause = document.Any(setting => setting.Key != "pause"),
-            Ttl = timing.Peers.Ttl,
-            LoopWait = timing.Peers.LoopWait,
-            RetryTimeout = timing.Peers.RetryTimeout,
-            Short = timing.Short,
             MaximumLagOnFailover = new ByteCount(
                 ValueParsers.Integer(document["maximum_lag_on_failover"]) ?? defaults.MaximumLagOnFailover.Value
             ),
@@ -67,42 +90,27 @@ public static class HaSettingsReader
             MaxTimelinesHistory = (int)
                 Math.Clamp(ValueParsers.Integer(document["max_timelines_history"]) ?? 0, 0, int.MaxValue),
             MemberSlotsTtl = Seconds(document["member_slots_ttl"], defaults.MemberSlotsTtl, unit: "s"),
-            UseSlots = shared?.ContainsKey("use_slots") != true || Flag(shared["use_slots"]),
-            PermanentSlots = permanent,
-            KeptSlots = kept.ToImmutableArray(),
-            UsePgRewind = Flag(postgresql["use_pg_rewind"]),
-            RemoveDataDirectoryOnRewindFailure = Flag(postgresql["remove_data_directory_on_rewind_failure"]),
-            RemoveDataDirectoryOnDivergedTimelines = Flag(postgresql["remove_data_directory_on_diverged_timelines"]),
-            CopiesWithoutLeader = ReplicaMethod
-                .Read(postgresql, _ => { }, StandbyCluster.In(document))
-                .Any(method => method.NeedsNoSource), // the server's side tells of mistakes
-            PgCtlTimeout = Seconds(postgresql["pg_ctl_timeout"], defaults.PgCtlTimeout, unit: "s"),
-            Commands = commands,
-            ScriptTimeout = scriptTimeout,
-            Unsupported = UnsupportedSettings.In(document, commands),
-            Tags = TagsReader.Read(local.Tags),
-            MayBootstrap = local.HasBootstrap,
+            UseSlots = postgresql?.ContainsKey("use_slots") != true || Flag(postgresql["use_slots"]),
         };
-        return new HaSettingsReading.Accepted(settings, notices.ToImmutable());
     }
 
     private static TimeSpan ScriptTimeout(JsonObject? own) =>
         own?["script_timeout"] switch
         {
             null => HaSettings.Default.ScriptTimeout,
-            var given => ValueParsers.Integer(given, "s") is > 0 and <= DynamicSchema.LongestTimeout and var seconds
+            var given => ValueParsers.Integer(given, "s") is > 0 and <= HaSettings.MaxTimeoutSeconds and var seconds
                 ? TimeSpan.FromSeconds(seconds)
                 : throw new ConfigurationException(
                     "haagent.script_timeout",
                     TextualForm.Of(given),
-                    $"must be a number of seconds above 0. The maximum is {DynamicSchema.LongestTimeout}."
+                    $"must be a number of seconds above 0. The maximum is {HaSettings.MaxTimeoutSeconds}."
                 ),
         };
 
-    /// <summary>Every form of the bool parser; anything else counts as false.</summary>
+    /// <summary>Parses a boolean. A missing or invalid value counts as false.</summary>
     private static bool Flag(JsonNode? node) => ValueParsers.Bool(node) ?? false;
 
-    /// <summary>The old name counts only where the new one is absent.</summary>
+    /// <summary>Returns a setting by its name, or by its legacy alias if the name is absent.</summary>
     private static JsonNode? Either(JsonObject document, string name, string alias) =>
         document.ContainsKey(name) ? document[name] : document[alias];
 

@@ -4,22 +4,25 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>The parts of the local configuration that decisions depend on.</summary>
-/// <param name="Postgresql">The local <c>postgresql</c> section.</param>
-/// <param name="Tags">The local <c>tags</c> section.</param>
-/// <param name="HasBootstrap">A <c>bootstrap</c> section is there.</param>
-/// <param name="Own">The local <c>haagent</c> section.</param>
+/// <param name="Postgresql">The <c>postgresql</c> section.</param>
+/// <param name="Tags">The <c>tags</c> section.</param>
+/// <param name="HasBootstrap">Whether there is a <c>bootstrap</c> section.</param>
+/// <param name="Own">The <c>haagent</c> section.</param>
 public sealed record LocalSettings(JsonObject? Postgresql, JsonObject? Tags, bool HasBootstrap, JsonObject? Own = null);
 
-/// <summary>What came of reading a dynamic configuration.</summary>
+/// <summary>The result of <see cref="HaSettingsReader.Read"/>.</summary>
 public abstract record HaSettingsReading
 {
     private HaSettingsReading() { }
 
-    /// <param name="Settings">Effective values.</param>
-    /// <param name="Notices">Adjustments, for the log: one sentence each, the same for the same document.</param>
+    /// <summary>The configuration is usable.</summary>
+    /// <param name="Settings">The effective settings.</param>
+    /// <param name="Notices">
+    /// Log messages about adjusted or ignored values. The same document always yields the same messages.
+    /// </param>
     public sealed record Accepted(HaSettings Settings, ImmutableArray<string> Notices) : HaSettingsReading;
 
-    /// <summary>The whole document is refused: keep the settings in force before.</summary>
-    /// <param name="Problem">Which setting, what it holds, what to do.</param>
+    /// <summary>The configuration is unusable, and the previous settings stay in effect.</summary>
+    /// <param name="Problem">A message that names the setting, its value and the remedy.</param>
     public sealed record Rejected(string Problem) : HaSettingsReading;
 }

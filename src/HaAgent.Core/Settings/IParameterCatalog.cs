@@ -5,7 +5,7 @@ namespace HaAgent.Core.Settings;
 /// <summary>The types, units, ranges and enum values of a server's parameters, from <c>pg_settings</c>.</summary>
 public interface IParameterCatalog
 {
-    /// <summary>Whether the server has a parameter of this name, in any case.</summary>
+    /// <summary>Whether the server has a parameter of this name, ignoring case.</summary>
     bool Contains(string name);
 
     /// <summary>Checks one parameter. Does no I/O.</summary>

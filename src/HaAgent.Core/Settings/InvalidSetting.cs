@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A value in the dynamic configuration that <see cref="CheckedConfig"/> rejects.</summary>
+/// <summary>A value in the dynamic configuration that failed validation.</summary>
 /// <param name="Path">The keys from the root of the document.</param>
 /// <param name="Value">The value in printable form; null if it may contain a secret.</param>
 /// <param name="Requirement">What is allowed, such as <c>must be a boolean</c>.</param>
@@ -11,7 +11,7 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
 {
     private const int LongestText = 64;
 
-    /// <summary>The value is well-formed but too low. Patroni's validator or start accepts such a value.</summary>
+    /// <summary>Whether the value is well-formed but too low. Patroni accepts such a value.</summary>
     public bool IsBelowMinimum { get; init; }
 
     /// <summary>The dotted path in printable form.</summary>
@@ -20,7 +20,8 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
     /// <summary>One line without secrets: <c>wal_level = 'foo': must be replica or logical.</c></summary>
     public string Message => ToException().Message;
 
-    /// <param name="prefix">The path of the document, with a final dot.</param>
+    /// <summary>Converts the problem to an exception.</summary>
+    /// <param name="prefix">The path of the document, with a trailing dot.</param>
     public ConfigurationException ToException(string prefix = "") => new(prefix + Key, Value, Requirement + ".");
 
     /// <summary>Whether a merge patch sets or removes this setting, or something below it.</summary>

@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Settings;
 
-/// <summary>Whether a text is written like an IPv6 address. Only the form: the core has no network.</summary>
+/// <summary>Recognizes IPv6 addresses by syntax. The core may not use <c>System.Net</c>.</summary>
 internal static class Ipv6Text
 {
     public static bool Is(string text)
@@ -19,7 +19,7 @@ internal static class Ipv6Text
     }
 
     /// <summary>
-    /// The number of 16-bit groups; a dotted IPv4 tail counts for two; null when a group is malformed.
+    /// Counts the 16-bit groups. A trailing IPv4 address counts as two. Returns null if a group is malformed.
     /// </summary>
     private static int? Groups(string text)
     {
@@ -34,7 +34,8 @@ internal static class Ipv6Text
         var wellFormed =
             hexadecimal.All(group => group.Length is >= 1 and <= 4 && group.All(char.IsAsciiHexDigit))
             && (!dotted || IsDotted(groups[^1]));
-        return wellFormed ? hexadecimal.Length + (dotted ? 2 : 0) : null;
+        var count = hexadecimal.Length + (dotted ? 2 : 0);
+        return wellFormed ? count : null;
     }
 
     private static bool IsDotted(string text) =>

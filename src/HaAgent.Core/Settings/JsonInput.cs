@@ -18,13 +18,18 @@ public static class JsonInput
     public const int MaxDepth = 32;
 
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = MaxDepth };
-    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(
+        encoderShouldEmitUTF8Identifier: false,
+        throwOnInvalidBytes: true
+    );
 
-    /// <summary>Parses and checks a document. Never throws.</summary>
+    /// <summary>Parses and validates a document. Never throws.</summary>
     /// <param name="problem">
-    /// A phrase such as <c>tags.a holds a NUL character</c>. It is printable and never quotes a value.
+    /// On failure, a phrase such as <c>tags.a holds a NUL character</c>. It is printable and never quotes a value.
     /// </param>
-    /// <param name="allowDuplicates">Whether an object may repeat a key. The last one counts, as in Patroni.</param>
+    /// <param name="allowDuplicates">
+    /// Whether an object may repeat a key. The last occurrence wins, as in Patroni.
+    /// </param>
     public static bool TryParse(
         ReadOnlySpan<byte> utf8,
         out JsonElement root,
@@ -72,14 +77,15 @@ public static class JsonInput
         }
     }
 
-    /// <summary>The document as a mutable object; null if it is absent, not acceptable, or not an object.</summary>
+    /// <summary>Parses a document into a mutable object; null if the text is null, invalid or not an object.</summary>
     public static JsonObject? ParseObject(string? text, bool allowDuplicates = false) =>
         text is not null && TryParse(text, out var root, out _, allowDuplicates) ? ToNode(root) as JsonObject : null;
 
-    /// <summary>A mutable copy of a part of an accepted document. Numbers keep their spelling.</summary>
+    /// <summary>Returns a mutable copy of part of a validated document. Numbers keep their original text.</summary>
     public static JsonNode? ToNode(JsonElement element) => ToNode(element, static scalar => JsonValue.Create(scalar));
 
-    /// <param name="convert">Makes the node for a value that is neither an object nor an array.</param>
+    /// <summary>Returns a mutable copy of an element.</summary>
+    /// <param name="convert">Creates the node for a scalar.</param>
     internal static JsonNode? ToNode(JsonElement element, Func<JsonElement, JsonNode?> convert)
     {
         if (element.ValueKind == JsonValueKind.Array)

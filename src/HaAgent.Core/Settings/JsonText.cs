@@ -5,23 +5,25 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>JSON spelled as Patroni spells it: ASCII only, <c>\uXXXX</c> in lower case, <c>/</c> left alone.</summary>
+/// <summary>
+/// Serializes JSON exactly as Patroni does: ASCII only, with lowercase <c>\uXXXX</c> escapes and an unescaped <c>/</c>.
+/// </summary>
 /// <remarks>
-/// Tools compare stored values as text, so the spelling is part of the format. Numbers that were read from JSON keep the
-/// text they were read with.
+/// Tools compare stored values as text, so these details are part of the format. Parsed numbers keep their original
+/// text.
 /// </remarks>
 public static class JsonText
 {
-    /// <summary>No blanks at all: how values are stored.</summary>
+    /// <summary>Serializes without white space, as in DCS values.</summary>
     public static string Compact(JsonNode? node) => Write(node, itemSeparator: ",", nameSeparator: ":");
 
-    /// <summary>A blank after each comma and colon: how REST answers are written.</summary>
+    /// <summary>Serializes with a space after each comma and colon, as in REST responses.</summary>
     public static string Spaced(JsonNode? node) => Write(node, itemSeparator: ", ", nameSeparator: ": ");
 
-    /// <summary><see cref="Spaced"/> as it is sent.</summary>
+    /// <summary>Returns <see cref="Spaced"/> as ASCII bytes.</summary>
     public static byte[] SpacedBytes(JsonNode? node) => Encoding.ASCII.GetBytes(Spaced(node));
 
-    /// <summary>A string literal with its quotes.</summary>
+    /// <summary>Returns a JSON string literal, including its quotes.</summary>
     public static string Quote(string text)
     {
         var output = new StringBuilder(text.Length + 2);

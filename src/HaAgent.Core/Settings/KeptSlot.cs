@@ -2,25 +2,28 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A replication slot that is never dropped, whoever made it: each part that is given must be the slot's own.</summary>
+/// <summary>A pattern of replication slots that are never dropped. A null property matches any value.</summary>
 public sealed record KeptSlot(string? Name, string? Type = null, string? Database = null, string? Plugin = null)
 {
-    /// <summary>Stands for a setting that cannot be read: it may mean any slot.</summary>
+    /// <summary>Matches every slot. Used if a slot setting is unreadable.</summary>
     internal static readonly KeptSlot Any = new(Name: null);
 
-    /// <summary>What <c>ignore_slots</c> describes.</summary>
+    /// <summary>Reads the patterns in <c>ignore_slots</c>.</summary>
     /// <param name="document">The dynamic configuration.</param>
     public static IEnumerable<KeptSlot> In(JsonObject document)
     {
         ArgumentNullException.ThrowIfNull(document);
-        return !Truthy.Is(document["ignore_slots"]) ? []
-            : document["ignore_slots"] is JsonArray entries ? entries.Select(Described)
-            : [Any];
+        if (!Truthy.Is(document["ignore_slots"]))
+        {
+            return [];
+        }
+
+        return document["ignore_slots"] is JsonArray entries ? entries.Select(Described) : [Any];
     }
 
     private static KeptSlot Described(JsonNode? entry) =>
         entry is JsonObject given
-            ? new(Text(given, "name"), Text(given, "type"), Text(given, "database"), Text(given, "plugin"))
+            ? new KeptSlot(Text(given, "name"), Text(given, "type"), Text(given, "database"), Text(given, "plugin"))
             : Any;
 
     private static string? Text(JsonObject entry, string name) =>

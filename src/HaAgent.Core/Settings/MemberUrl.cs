@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Settings;
 
-/// <summary>The <c>api_url</c> and <c>conn_url</c> of a member's record.</summary>
+/// <summary>Validates and normalizes the <c>api_url</c> and <c>conn_url</c> of a member record.</summary>
 public static class MemberUrl
 {
     private const int MaxLength = 1024;
@@ -19,7 +19,9 @@ public static class MemberUrl
         return PrintableText.IsPrintable(Uri.UnescapeDataString(url)) && !host.Any(char.IsWhiteSpace);
     }
 
-    /// <summary>Whether an <c>api_url</c> may be shown and, if it is a URL at all, given to an HTTP client.</summary>
+    /// <summary>
+    /// Whether an <c>api_url</c> is safe to display and, if it parses as a URL, to pass to an HTTP client.
+    /// </summary>
     public static bool IsSafeApiUrl(string url)
     {
         if (url is not { Length: <= MaxLength } || !PrintableText.IsPrintable(url))
@@ -40,7 +42,8 @@ public static class MemberUrl
     }
 
     /// <summary>
-    /// An IPv6 address in brackets, as a URL needs it. Patroni publishes its settings as they are written, <c>http://::1:8008/patroni</c> too.
+    /// Puts an IPv6 host in brackets. Patroni publishes the address as configured, so URLs such as
+    /// <c>http://::1:8008/patroni</c> occur.
     /// </summary>
     public static string? WithBrackets(string? url)
     {
@@ -53,7 +56,7 @@ public static class MemberUrl
         var start = scheme + SchemeEnd.Length;
         var length = url.AsSpan(start).IndexOfAny('/', '?', '#');
         var end = length < 0 ? url.Length : start + length;
-        start += url[start..end].LastIndexOf('@') + 1; // 0 without a user
+        start += url[start..end].LastIndexOf('@') + 1; // skips any user info
         var address = url[start..end];
         if (address.StartsWith('['))
         {

@@ -3,16 +3,18 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// How one configuration is laid over another: files, environment, <c>PATCH /config</c>, <c>edit-config</c>.
+/// Overlays one configuration on another. Used for files, environment variables, <c>PATCH /config</c> and
+/// <c>edit-config</c>.
 /// </summary>
 /// <remarks>
-/// Like RFC 7396, with two differences, as in Patroni: a scalar replaces only when its <see cref="TextualForm"/> differs
-/// (the
-/// stored value keeps its type), and a map that replaces something else is stored as it is, nulls included.
+/// The algorithm is RFC 7396 with Patroni's two deviations. A scalar is replaced only if its <see cref="TextualForm"/>
+/// differs, so an equal value keeps its stored type. A mapping that replaces a non-mapping is stored as is, including
+/// its nulls.
 /// </remarks>
 public static class MergePatch
 {
-    /// <returns>True when <paramref name="target"/> was changed. <paramref name="patch"/> is copied, never adopted.</returns>
+    /// <summary>Applies a patch in place. Nodes of <paramref name="patch"/> are copied.</summary>
+    /// <returns>Whether <paramref name="target"/> changed.</returns>
     public static bool Apply(JsonObject target, JsonObject patch)
     {
         var changed = false;

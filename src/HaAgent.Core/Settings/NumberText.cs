@@ -2,12 +2,10 @@ using System.Globalization;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>
-/// The lexical side of numbers: where a number ends and its unit begins, and in which base it is written.
-/// </summary>
+/// <summary>Parses the numeric part of a setting in decimal, octal or hexadecimal notation.</summary>
 internal static class NumberText
 {
-    /// <summary>The number and the unit after it; null when there is no number.</summary>
+    /// <summary>Splits text into a number and a unit; null if it does not have that form.</summary>
     public static (string Number, string Unit)? Split(string? text)
     {
         text = text?.Trim();
@@ -53,8 +51,8 @@ internal static class NumberText
     }
 
     /// <summary>
-    /// A number with a fraction or an exponent, or a whole one too large for 64 bits. A leading zero alone is octal
-    /// and does not come here.
+    /// Parses a number with a fraction or an exponent, or an integer too large for 64 bits. Returns null for octal and
+    /// hexadecimal numbers.
     /// </summary>
     public static double? Fraction(string number)
     {

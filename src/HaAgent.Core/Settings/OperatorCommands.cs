@@ -3,10 +3,12 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>The programs that operators have the agent run, as words; without any where none is configured.</summary>
+/// <summary>
+/// The operator's callbacks and scripts, each as an executable with its arguments. An unconfigured command is empty.
+/// </summary>
 public sealed record OperatorCommands
 {
-    /// <summary>Commands may hold secrets, which no log is to show.</summary>
+    /// <summary>Replaces the command in messages, because it may contain secrets.</summary>
     private const string Hidden = "(a command)";
 
     public static readonly OperatorCommands None = new();
@@ -14,73 +16,65 @@ public sealed record OperatorCommands
     private ImmutableDictionary<CallbackKind, ImmutableArray<string>> Callbacks { get; init; } =
         ImmutableDictionary<CallbackKind, ImmutableArray<string>>.Empty;
 
-    /// <summary>Asked before this node is promoted.</summary>
+    /// <summary>The script that must succeed before this node is promoted.</summary>
     public ImmutableArray<string> PrePromote { get; private init; } = [];
 
-    /// <summary>Run before an orderly stop.</summary>
+    /// <summary>The script that runs before a clean shutdown.</summary>
     public ImmutableArray<string> BeforeStop { get; private init; } = [];
 
     public ImmutableArray<string> Of(CallbackKind kind) => Callbacks.GetValueOrDefault(kind, []);
 
-    /// <summary>There is a <c>pre_promote</c> and it cannot be asked: that is no consent.</summary>
+    /// <summary>
+    /// Whether <c>pre_promote</c> is configured but malformed. That counts as a veto of any promotion.
+    /// </summary>
     public bool CannotAskBeforePromotion { get; private init; }
 
     /// <summary>
-    /// A mistake in this node's own file is refused. One in the stored document costs the command that it is in and no more: every member
-    /// reads that document, and the next <c>pause</c> comes with it.
+    /// Reads the commands. An error in the local configuration is thrown. An error in the dynamic configuration
+    /// disables only that command, because every member must still apply the rest of the document, including
+    /// <c>pause</c>.
     /// </summary>
-    /// <param name="postgresql">The <c>postgresql</c> section in force.</param>
-    /// <param name="local">This node's own section; what it has is in force as a whole.</param>
-    /// <param name="notices">Takes what is wrong with commands of the stored document.</param>
-    /// <exception cref="ConfigurationException">A command of this node's own that cannot be run as it is written.</exception>
+    /// <param name="postgresql">The effective <c>postgresql</c> section.</param>
+    /// <param name="local">The local <c>postgresql</c> section, which shows where each command came from.</param>
+    /// <param name="notices">Receives the errors in commands from the dynamic configuration.</param>
+    /// <exception cref="ConfigurationException">A command in the local configuration is malformed.</exception>
     public static OperatorCommands Read(JsonObject postgresql, JsonObject? local, ICollection<string> notices)
     {
         ArgumentNullException.ThrowIfNull(postgresql);
         ArgumentNullException.ThrowIfNull(notices);
         var callbacks = None.Callbacks;
+        var callbackSection = postgresql["callbacks"] as JsonObject;
         foreach (var kind in Enum.GetValues<CallbackKind>())
         {
-            var isOwn = local?.ContainsKey("callbacks") == true;
-            if (
-                Words(
-                    postgresql["callbacks"] as JsonObject,
-                    Callback.Name(kind),
-                    "postgresql.callbacks.",
-                    isOwn,
-                    notices
-                ) is
-                { IsEmpty: false } words
-            )
+            var command = TryReadCommand(
+                callbackSection,
+                Callback.Name(kind),
+                "postgresql.callbacks.",
+                IsLocal("callbacks"),
+                notices
+            );
+            if (command is { IsEmpty: false } arguments)
             {
-                callbacks = callbacks.Add(kind, words);
+                callbacks = callbacks.Add(kind, arguments);
             }
         }
 
-        var prePromote = Words(
-            postgresql,
-            "pre_promote",
-            "postgresql.",
-            local?.ContainsKey("pre_promote") == true,
-            notices
-        );
+        var prePromote = TryReadCommand(postgresql, "pre_promote", "postgresql.", IsLocal("pre_promote"), notices);
+        var beforeStop = TryReadCommand(postgresql, "before_stop", "postgresql.", IsLocal("before_stop"), notices);
         return None with
         {
             Callbacks = callbacks,
             PrePromote = prePromote ?? [],
             CannotAskBeforePromotion = prePromote is null,
-            BeforeStop = Words(
-                postgresql,
-                "before_stop",
-                "postgresql.",
-                local?.ContainsKey("before_stop") == true,
-                notices
-            ) ?? [],
+            BeforeStop = beforeStop ?? [],
         };
+
+        bool IsLocal(string key) => local?.ContainsKey(key) == true;
     }
 
-    /// <summary>Every command that could not be run as it is written, in words for whoever wrote it.</summary>
-    /// <param name="path">Of the section, with a dot at its end, such as <c>postgresql.</c></param>
-    /// <param name="isProgram">Whether the first word of a command names a program.</param>
+    /// <summary>Returns an error message for each command that is malformed or not executable.</summary>
+    /// <param name="path">The path of the section, with a trailing dot.</param>
+    /// <param name="isProgram">Tests whether a command's first argument names an executable.</param>
     public static IEnumerable<string> Mistakes(JsonObject postgresql, string path, Func<string, bool> isProgram)
     {
         var callbacks = postgresql["callbacks"] as JsonObject;
@@ -96,7 +90,7 @@ public sealed record OperatorCommands
         try
         {
             return Words(section, name, path) is [var program, ..] && !isProgram(program)
-                ? new ConfigurationException(path + name, program, "is not there, or may not be executed.").Message
+                ? new ConfigurationException(path + name, program, "does not exist or is not executable.").Message
                 : null;
         }
         catch (ConfigurationException mistake)
@@ -105,8 +99,8 @@ public sealed record OperatorCommands
         }
     }
 
-    /// <returns>Null: it is the stored document's, and cannot be run.</returns>
-    private static ImmutableArray<string>? Words(
+    /// <summary>Reads one command; null if it is malformed and comes from the dynamic configuration.</summary>
+    private static ImmutableArray<string>? TryReadCommand(
         JsonObject? section,
         string name,
         string path,
@@ -120,9 +114,7 @@ public sealed record OperatorCommands
         }
         catch (ConfigurationException mistake) when (!isOwn)
         {
-            notices.Add(
-                $"{mistake.Message} It is not run until that is mended in the cluster's configuration (haagentctl edit-config)."
-            );
+            notices.Add($"{mistake.Message} The command will not run until it is fixed with haagentctl edit-config.");
             return null;
         }
     }
@@ -150,7 +142,7 @@ public sealed record OperatorCommands
         }
         catch (FormatException e)
         {
-            throw new ConfigurationException(path + name, Hidden, $"cannot be split into words: {e.Message}.");
+            throw new ConfigurationException(path + name, Hidden, $"cannot be split into arguments: {e.Message}.");
         }
     }
 }

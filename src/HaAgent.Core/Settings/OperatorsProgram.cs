@@ -4,16 +4,17 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A program of the operator that fills a data directory: its words, and the settings of its section as options.</summary>
-/// <param name="Command">Program and first arguments; never empty.</param>
-/// <param name="Options">The section's own keys as <c>--key=value</c>.</param>
+/// <summary>The command of a custom bootstrap or replica creation method.</summary>
+/// <param name="Command">The executable and its fixed arguments; never empty.</param>
+/// <param name="Options">The other keys of the method's section, as <c>--key=value</c>.</param>
 public sealed record OperatorsProgram(ImmutableArray<string> Command, ImmutableArray<string> Options)
 {
-    /// <param name="section">Where the command stands, with the options beside it.</param>
-    /// <param name="otherwise">The command when the section names none.</param>
-    /// <param name="own">Keys that are the agent's to read, and no options.</param>
-    /// <param name="path">Of the section, for a complaint.</param>
-    /// <exception cref="ConfigurationException">The command cannot be split into words.</exception>
+    /// <summary>Reads the command and its options.</summary>
+    /// <param name="section">The method's section.</param>
+    /// <param name="otherwise">The command to use if the section has none.</param>
+    /// <param name="own">The keys that the agent interprets itself and does not pass as options.</param>
+    /// <param name="path">The path of the section, for error messages.</param>
+    /// <exception cref="ConfigurationException">The command cannot be split into arguments.</exception>
     internal static OperatorsProgram Read(
         JsonObject? section,
         string otherwise,
@@ -24,16 +25,15 @@ public sealed record OperatorsProgram(ImmutableArray<string> Command, ImmutableA
         var text = Truthy.Is(section?["command"]) ? ValueParsers.Text(section!["command"]) ?? "" : otherwise;
         try
         {
-            return ShellWords.Split(text) is [{ Length: > 0 }, ..] words
-                ? new(
-                    [.. words],
-                    [
-                        .. (section ?? [])
-                            .Where(pair => pair.Key != "command" && !own.Contains(pair.Key))
-                            .Select(pair => $"--{pair.Key}={Value(pair.Value)}"),
-                    ]
-                )
-                : throw new FormatException("the program has no name");
+            if (ShellWords.Split(text) is not ([{ Length: > 0 }, ..] and var arguments))
+            {
+                throw new FormatException("the program has no name");
+            }
+
+            var options = (section ?? [])
+                .Where(pair => pair.Key != "command" && !own.Contains(pair.Key))
+                .Select(pair => $"--{pair.Key}={Value(pair.Value)}");
+            return new OperatorsProgram([.. arguments], [.. options]);
         }
         catch (FormatException e)
         {
@@ -41,12 +41,12 @@ public sealed record OperatorsProgram(ImmutableArray<string> Command, ImmutableA
             throw new ConfigurationException(
                 path + ".command",
                 "(a command)",
-                $"cannot be split into words: {e.Message}."
+                $"cannot be split into arguments: {e.Message}."
             );
         }
     }
 
-    /// <summary>As Patroni writes a value of YAML, because the programs were written for it.</summary>
+    /// <summary>Formats a value in Python notation, which scripts written for Patroni expect.</summary>
     private static string Value(JsonNode? node) =>
         node?.GetValueKind() switch
         {

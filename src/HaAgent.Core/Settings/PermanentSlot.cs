@@ -4,19 +4,24 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A replication slot that the cluster is to have at all times: an entry of <c>slots</c> in the dynamic configuration.</summary>
-/// <param name="Database">Of a logical slot; null: the slot is physical.</param>
-/// <param name="Plugin">Its output plugin; null: the slot is physical.</param>
+/// <summary>
+/// A replication slot that the cluster must always have: an entry of <c>slots</c> in the dynamic configuration.
+/// </summary>
+/// <param name="Database">The database of a logical slot; null for a physical slot.</param>
+/// <param name="Plugin">The output plugin of a logical slot; null for a physical slot.</param>
 public sealed partial record PermanentSlot(string Name, string? Database = null, string? Plugin = null)
 {
-    /// <summary>Older names of <c>slots</c> come first: the first that is set counts.</summary>
+    /// <summary>The names of the setting, legacy names first. The first one that is set wins.</summary>
     private static readonly string[] Settings = ["permanent_replication_slots", "permanent_slots", "slots"];
 
     public bool IsPhysical => Plugin is null;
 
+    /// <summary>Reads the permanent slots that apply to this cluster.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    /// <param name="kept">Gets what is named there and cannot be made: if it exists, it is not dropped either.</param>
-    /// <param name="notices">Gets what the operator has to mend.</param>
+    /// <param name="kept">
+    /// Receives the slots that are listed but not created. They must not be dropped if they exist.
+    /// </param>
+    /// <param name="notices">Receives messages about invalid entries.</param>
     public static ImmutableArray<PermanentSlot> Read(
         JsonObject document,
         ICollection<KeptSlot> kept,
@@ -36,7 +41,7 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
         {
             kept.Add(KeptSlot.Any);
             notices.Add(
-                $"{setting} is not a map from names of slots to what they are: no slot is made for it, and none is dropped"
+                $"{setting} is not a mapping of slot names to slot definitions, so no permanent slot is created and no slot is dropped"
             );
             return [];
         }
@@ -53,12 +58,12 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
             }
             else if (Read(name, value) is not { } slot)
             {
-                kept.Add(new(name));
+                kept.Add(new KeptSlot(name));
                 notices.Add($"Bad value for slot '{name}' in {setting}: {TextualForm.Of(value)}");
             }
             else if (IsForOtherClusters(value, isStandby))
             {
-                kept.Add(new(name));
+                kept.Add(new KeptSlot(name));
             }
             else
             {
@@ -69,7 +74,7 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
         return slots.ToImmutable();
     }
 
-    /// <summary>Some logical slot is to be on all members that may lead.</summary>
+    /// <summary>Whether the configuration has a logical slot that must be copied to the replicas.</summary>
     /// <param name="document">The dynamic configuration.</param>
     public static bool IsAnyLogical(JsonObject document) =>
         StandbyCluster.In(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);
@@ -81,7 +86,7 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     {
         if (!Truthy.Is(value))
         {
-            return new(name);
+            return new PermanentSlot(name);
         }
 
         if (value is not JsonObject given)
@@ -91,15 +96,19 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
 
         var (database, plugin) = (Text(given, "database"), Text(given, "plugin"));
         var isDescribed = database is not null && plugin is not null;
-        return (Text(given, "type") ?? (isDescribed ? "logical" : "physical")) switch
+        var defaultType = isDescribed ? "logical" : "physical";
+        return (Text(given, "type") ?? defaultType) switch
         {
-            "physical" => new(name),
-            "logical" when isDescribed => new(name, database, plugin),
+            "physical" => new PermanentSlot(name),
+            "logical" when isDescribed => new PermanentSlot(name, database, plugin),
             _ => null,
         };
     }
 
-    /// <summary>For clusters with a primary of their own, or for standby clusters only. A peer of another make may still have made such a slot: so it is left alone.</summary>
+    /// <summary>
+    /// Whether <c>cluster_type</c> restricts the slot to the other kind of cluster. Such a slot is not dropped, because
+    /// a Patroni member may have created it.
+    /// </summary>
     private static bool IsForOtherClusters(JsonNode? value, bool isStandby) =>
         value is JsonObject given && Text(given, "cluster_type") == (isStandby ? "primary" : "standby");
 

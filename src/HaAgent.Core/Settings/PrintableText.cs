@@ -12,7 +12,7 @@ public static class PrintableText
     /// <summary>The most characters that <see cref="IsName"/> accepts.</summary>
     public const int MaxNameLength = 255;
 
-    /// <summary>Whether the text is acceptable as a member name, a state or a similar word.</summary>
+    /// <summary>Whether the text is acceptable as a member name, a state or a similar identifier.</summary>
     public static bool IsName(string text) => text is { Length: <= MaxNameLength } && IsPrintable(text);
 
     /// <summary>Whether <see cref="Escape"/> would leave the text as it is.</summary>
@@ -53,7 +53,7 @@ public static class PrintableText
         return output.ToString();
     }
 
-    /// <summary>The escaped beginning of a text of any length, to quote it in a message.</summary>
+    /// <summary>Returns the escaped beginning of a text, for quoting in a message.</summary>
     public static string Excerpt(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

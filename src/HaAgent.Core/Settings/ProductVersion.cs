@@ -2,13 +2,15 @@ using System.Reflection;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>Versions this product speaks as.</summary>
+/// <summary>The version numbers that the agent publishes.</summary>
 public static class ProductVersion
 {
-    /// <summary>The Patroni version whose records and answers are emulated; peers parse it.</summary>
+    /// <summary>
+    /// The Patroni version whose DCS records and REST API are emulated. Patroni members parse this value.
+    /// </summary>
     public const string Compatibility = "4.1.4";
 
-    /// <summary>The semantic version of the running program. The build derives it from git tags.</summary>
+    /// <summary>The semantic version of HaAgent. The build derives it from git tags.</summary>
     public static string Own { get; } =
         Assembly
             .GetEntryAssembly()

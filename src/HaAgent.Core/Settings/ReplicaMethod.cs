@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>One way to make a replica, of <c>postgresql.create_replica_methods</c>: pg_basebackup, or a program of the operator.</summary>
+/// <summary>An entry of <c>postgresql.create_replica_methods</c>: pg_basebackup or a custom command.</summary>
 public sealed record ReplicaMethod
 {
     public static readonly ReplicaMethod BaseBackup = new() { Name = "basebackup" };
@@ -14,36 +14,49 @@ public sealed record ReplicaMethod
 
     public required string Name { get; init; }
 
-    /// <summary>Null for <see cref="BaseBackup"/>.</summary>
+    /// <summary>The custom command; null for <see cref="BaseBackup"/>.</summary>
     public OperatorsProgram? Program { get; private init; }
 
-    /// <summary><c>keep_data</c>: it can use the files of an older copy, so they are left to it.</summary>
+    /// <summary>Whether the existing data directory is kept for the method to reuse (<c>keep_data</c>).</summary>
     public bool KeepsData { get; private init; }
 
-    /// <summary><c>no_leader</c>: it can be used while no other server runs.</summary>
+    /// <summary>Whether the method works without a running source server (<c>no_leader</c>).</summary>
     public bool NeedsNoSource { get; private init; }
 
-    /// <summary><c>no_params</c>: it is given the options of its section and nothing else.</summary>
+    /// <summary>Whether the command gets only the options of its section (<c>no_params</c>).</summary>
     public bool TakesOwnOptionsOnly { get; private init; }
 
-    /// <param name="connection">To the server that is to be copied; empty: there is none.</param>
-    public IEnumerable<string> Arguments(string scope, string dataDirectory, string connection) =>
-        Program is null ? []
-        : TakesOwnOptionsOnly ? Program.Command.Skip(1).Concat(Program.Options)
-        :
+    /// <summary>Returns the arguments of the custom command; empty for pg_basebackup.</summary>
+    /// <param name="connection">The connection string of the source server; empty if there is none.</param>
+    public IEnumerable<string> Arguments(string scope, string dataDirectory, string connection)
+    {
+        if (Program is null)
+        {
+            return [];
+        }
+
+        var configured = Program.Command.Skip(1).Concat(Program.Options);
+        if (TakesOwnOptionsOnly)
+        {
+            return configured;
+        }
+
+        return
         [
-            .. Program.Command.Skip(1),
-            .. Program.Options,
+            .. configured,
             $"--scope={scope}",
             "--role=replica",
             $"--datadir={dataDirectory}",
             $"--connstring={connection}",
         ];
+    }
 
-    /// <summary>In the order in which they are to be tried; never empty.</summary>
+    /// <summary>Reads the methods in the order in which they are tried. The result is never empty.</summary>
     /// <param name="postgresql">The <c>postgresql</c> section.</param>
-    /// <param name="refuse">Told of each method that cannot be used as it is written; it is left out.</param>
-    /// <param name="standbyCluster">The <c>standby_cluster</c> section, if it counts: it may name other methods of the same <c>postgresql</c> section.</param>
+    /// <param name="refuse">Called for each malformed method, which is then skipped.</param>
+    /// <param name="standbyCluster">
+    /// The active <c>standby_cluster</c> section, if any. Its list of methods takes precedence.
+    /// </param>
     public static ImmutableArray<ReplicaMethod> Read(
         JsonObject postgresql,
         Action<ConfigurationException> refuse,
@@ -53,13 +66,10 @@ public sealed record ReplicaMethod
         ArgumentNullException.ThrowIfNull(postgresql);
         ArgumentNullException.ThrowIfNull(refuse);
         var methods = ImmutableArray.CreateBuilder<ReplicaMethod>();
-        foreach (
-            var name in ValueParsers.List(
-                standbyCluster?["create_replica_methods"]
-                    ?? postgresql["create_replica_methods"]
-                    ?? postgresql["create_replica_method"]
-            )
-        )
+        var names = standbyCluster?["create_replica_methods"]
+            ?? postgresql["create_replica_methods"]
+            ?? postgresql["create_replica_method"];
+        foreach (var name in ValueParsers.List(names))
         {
             try
             {
@@ -77,7 +87,7 @@ public sealed record ReplicaMethod
     private static ReplicaMethod Custom(string name, JsonObject? section)
     {
         var takesOwnOptionsOnly = Truthy.Is(section?["no_params"]);
-        return new()
+        return new ReplicaMethod
         {
             Name = name,
             Program = OperatorsProgram.Read(

@@ -1,7 +1,9 @@
 namespace HaAgent.Core.Settings;
 
-/// <summary>The times for which a switchover or a restart can be scheduled.</summary>
-/// <remarks>The bounds are fixed, so that every member and every tool judges a stored request alike.</remarks>
+/// <summary>The range of times at which a switchover or a restart can be scheduled.</summary>
+/// <remarks>
+/// The bounds are constants, so that all members and tools agree on whether a stored request is valid.
+/// </remarks>
 public static class ScheduleRange
 {
     /// <summary>The range, for messages.</summary>

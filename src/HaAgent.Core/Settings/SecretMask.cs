@@ -5,25 +5,27 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>Hides secrets in settings from the log and from unauthenticated readers.</summary>
+/// <summary>Hides secrets in settings from the log and from unauthenticated clients.</summary>
 /// <remarks>
-/// A secret can be any argument of a command. So a command is shown only if all of its arguments are known to be
-/// something else, and is otherwise hidden as a whole.
+/// Any argument of a command can be a secret. A command is therefore shown only if all of its arguments are known to be
+/// harmless, and is otherwise masked as a whole.
 /// </remarks>
 public static partial class SecretMask
 {
-    /// <summary>What is shown instead. In a shell it is a syntax error, so it can never run.</summary>
+    /// <summary>The replacement text. It is a syntax error in a shell, so it can never run as a command.</summary>
     public const string Text = "<masked>";
 
     private const RegexOptions AnyCase = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
 
-    /// <summary>A copy of the dynamic configuration with its secrets masked.</summary>
+    /// <summary>Returns a copy of the dynamic configuration with its secrets masked.</summary>
     public static JsonObject Apply(JsonObject document) => Mask(document, [])!.AsObject();
 
-    /// <summary>The value of a PostgreSQL parameter, masked if it may hold a secret.</summary>
+    /// <summary>Returns the value of a PostgreSQL parameter, masked if it may contain a secret.</summary>
     public static string Parameter(string name, string value) => MaskText(["postgresql", "parameters", name], value);
 
-    /// <summary>The command if it holds only programs, paths and well-known options; otherwise the mask.</summary>
+    /// <summary>
+    /// Returns the command if it consists only of executables, paths and well-known options; otherwise the mask.
+    /// </summary>
     public static string Command(string command)
     {
         var isProgram = true;
@@ -50,10 +52,10 @@ public static partial class SecretMask
     public static string InText(string text) =>
         SecretAssignment().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
 
-    /// <summary>Puts the stored values back where a client has returned their masked form.</summary>
-    /// <param name="given">The new document. It is changed in place.</param>
-    /// <param name="stored">The current document; null: there is none.</param>
-    /// <returns>Null, or the dotted path of a mask that stands for no stored value.</returns>
+    /// <summary>Restores the stored values where a client has sent back their masked form.</summary>
+    /// <param name="given">The new document, which is modified in place.</param>
+    /// <param name="stored">The current document; may be null.</param>
+    /// <returns>Null on success, or the dotted path of a mask that matches no stored value.</returns>
     public static string? Restore(JsonObject given, JsonObject? stored) => RestoreSection(given, stored, []);
 
     public static bool IsIn(JsonNode? node) =>

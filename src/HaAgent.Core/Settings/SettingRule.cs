@@ -3,9 +3,11 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>What one setting of the dynamic configuration may hold. Null usually means "not set".</summary>
-/// <param name="Requirement">Completes an error message: <c>must be a boolean</c>.</param>
-/// <param name="Accepts">Called only for values other than null.</param>
+/// <summary>
+/// The allowed values of one dynamic setting. A null value means "not set" unless <see cref="RejectsNull"/> is true.
+/// </summary>
+/// <param name="Requirement">The end of the error message, such as <c>must be a boolean</c>.</param>
+/// <param name="Accepts">Tests a value other than null.</param>
 internal sealed record SettingRule(string Requirement, Func<JsonNode, bool> Accepts)
 {
     private const int LongestLine = 4096;
@@ -28,31 +30,39 @@ internal sealed record SettingRule(string Requirement, Func<JsonNode, bool> Acce
         IsTextOrList
     );
 
-    /// <summary>Among the rejected values, those that are <see cref="InvalidSetting.IsBelowMinimum"/>.</summary>
+    /// <summary>Tests whether a rejected value is well-formed but too low.</summary>
     public Func<JsonNode, bool> IsBelowMinimum { get; init; } = _ => false;
 
-    /// <summary>The setting holds no secret, so messages may quote it.</summary>
+    /// <summary>Whether messages may quote the value, because it cannot be a secret.</summary>
     public bool ShowsValue { get; init; }
 
     public bool RejectsNull { get; init; }
 
-    /// <summary>A value below the minimum stays in the document, for <see cref="TimingRule"/> to raise.</summary>
+    /// <summary>
+    /// Whether a value below the minimum stays in the document, for <see cref="TimingRule"/> to raise.
+    /// </summary>
     public bool IsTiming { get; init; }
 
-    /// <summary>A PostgreSQL parameter: its name ignores case, and the catalog applies to it.</summary>
+    /// <summary>
+    /// Whether this is a PostgreSQL parameter. Its name then ignores case, and it is checked against the catalog.
+    /// </summary>
     public bool IsParameter { get; init; }
 
-    /// <summary>For a mapping, the rule of each key.</summary>
+    /// <summary>For a mapping, returns the constraint for each key.</summary>
     public Func<string, SettingRule>? Children { get; init; }
 
-    /// <summary>The keys of the mapping belong together: if one is invalid, the whole mapping is.</summary>
+    /// <summary>Whether one invalid key makes the whole mapping invalid.</summary>
     public bool IsAtomic { get; init; }
 
+    /// <summary>Creates the constraint for an integer range.</summary>
+    /// <param name="what">The unit in the message, with a trailing space, such as <c>of seconds </c>.</param>
     /// <param name="baseUnit">The unit of a bare number; null if no unit may be given.</param>
     public static SettingRule Integer(long minimum, long maximum, string what = "", string? baseUnit = null)
     {
         var requirement = FormattableString.Invariant($"must be a whole number {what}from {minimum} to {maximum}");
-        return new(requirement, value => ValueParsers.Integer(value, baseUnit) is { } n && n >= minimum && n <= maximum)
+        return new SettingRule(requirement, value =>
+            ValueParsers.Integer(value, baseUnit) is { } n && n >= minimum && n <= maximum
+        )
         {
             ShowsValue = true,
         };

@@ -3,17 +3,20 @@ using System.Text;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// Splits a configured command as a POSIX shell would: blanks, quotes and backslashes; nothing else has a meaning.
+/// Splits and quotes command lines as a POSIX shell does. Only white space, quotes and backslashes are special.
 /// </summary>
 public static class ShellWords
 {
-    /// <exception cref="FormatException">A quote is not closed, or there is a character that no program can be given.</exception>
+    /// <summary>Splits a command line into arguments.</summary>
+    /// <exception cref="FormatException">
+    /// The text has an unclosed quote, a trailing backslash or a NUL character.
+    /// </exception>
     public static List<string> Split(string command)
     {
         ArgumentNullException.ThrowIfNull(command);
         if (command.Contains('\0', StringComparison.Ordinal))
         {
-            throw new FormatException("a NUL character cannot be part of a word");
+            throw new FormatException("an argument cannot contain a NUL character");
         }
 
         var words = new List<string>();

@@ -5,15 +5,20 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary><c>standby_cluster</c>: the whole cluster follows a primary outside of it, and no server of it takes writes.</summary>
-/// <param name="Address">Of the remote primary, <c>host:port</c>, or several with commas between them; empty: WAL comes from an archive alone.</param>
-/// <param name="Slot"><c>primary_slot_name</c>: the replication slot there; null: none is used.</param>
+/// <summary>
+/// The <c>standby_cluster</c> section: the cluster replicates from an external source and accepts no writes.
+/// </summary>
+/// <param name="Address">
+/// The source as <c>host:port</c>, or a comma-separated list of them; empty if WAL comes only from an archive.
+/// </param>
+/// <param name="Slot">The replication slot on the source (<c>primary_slot_name</c>); null for none.</param>
 public sealed record StandbyCluster(string Address, string? Slot)
 {
     private const string DefaultPort = "5432";
 
+    /// <summary>Finds the <c>standby_cluster</c> section.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    /// <returns>The section, if it says where the WAL comes from; else it does not count.</returns>
+    /// <returns>Null if the section is missing or names no WAL source.</returns>
     public static JsonObject? In(JsonObject document)
     {
         ArgumentNullException.ThrowIfNull(document);
@@ -24,18 +29,23 @@ public sealed record StandbyCluster(string Address, string? Slot)
             : null;
     }
 
+    /// <summary>Reads the settings of a standby cluster.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    /// <returns>Null: this is a cluster with a primary of its own.</returns>
+    /// <returns>Null if the cluster has its own primary.</returns>
     public static StandbyCluster? Read(JsonObject document) =>
-        In(document) is { } section ? new(AddressIn(section), SlotIn(section)) : null;
+        In(document) is { } section ? new StandbyCluster(AddressIn(section), SlotIn(section)) : null;
 
-    /// <summary>Patroni converts the value as it converts a member's name: <c>DC-2</c> means <c>dc_2</c>.</summary>
+    /// <summary>
+    /// Reads the slot name. Patroni normalizes it like a member name, so <c>DC-2</c> becomes <c>dc_2</c>.
+    /// </summary>
     private static string? SlotIn(JsonObject section) =>
         section["primary_slot_name"] is var name && Truthy.Is(name) && ValueParsers.Text(name) is { } text
             ? new NodeName(text).SlotName()
             : null;
 
-    /// <summary>One port counts for all hosts. Without a host the remote primary is on this one.</summary>
+    /// <summary>
+    /// Reads the address. A single port applies to all hosts, and the default host is <c>localhost</c>.
+    /// </summary>
     private static string AddressIn(JsonObject section)
     {
         var (hosts, ports) = (Words(section["host"]), Words(section["port"]));
@@ -44,29 +54,18 @@ public sealed record StandbyCluster(string Address, string? Slot)
             return "";
         }
 
-        return string.Join(
-            ',',
-            (hosts.IsEmpty ? ["localhost"] : hosts).Select(
-                (host, i) =>
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"{Bracketed(host)}:{(ports.IsEmpty ? DefaultPort : ports[Math.Min(i, ports.Length - 1)])}"
-                    )
-            )
-        );
+        var allHosts = hosts.IsEmpty ? ["localhost"] : hosts;
+        var allPorts = ports.IsEmpty ? [DefaultPort] : ports;
+        var addresses = allHosts.Select((host, i) => $"{Bracketed(host)}:{allPorts[Math.Min(i, allPorts.Length - 1)]}");
+        return string.Join(',', addresses);
     }
 
     private static string Bracketed(string host) =>
         host.Contains(':', StringComparison.Ordinal) && host[0] != '[' ? $"[{host}]" : host;
 
-    private static ImmutableArray<string> Words(JsonNode? node) =>
-        Truthy.Is(node)
-            ?
-            [
-                .. (ValueParsers.Text(node) ?? "").Split(
-                    ',',
-                    StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
-                ),
-            ]
-            : [];
+    private static ImmutableArray<string> Words(JsonNode? node)
+    {
+        var text = Truthy.Is(node) ? ValueParsers.Text(node) : null;
+        return [.. (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
+    }
 }

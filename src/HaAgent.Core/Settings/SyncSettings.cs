@@ -3,34 +3,38 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary><c>synchronous_mode</c> of the dynamic configuration.</summary>
+/// <summary>The values of <c>synchronous_mode</c> in the dynamic configuration.</summary>
 public enum SyncMode
 {
-    /// <summary>A commit waits for no standby, or for those that the operator's own <c>synchronous_standby_names</c> lists.</summary>
+    /// <summary>
+    /// The agent does not manage <c>synchronous_standby_names</c>. The operator's own value, if any, applies.
+    /// </summary>
     Off,
 
-    /// <summary>Each listed standby confirms each commit.</summary>
+    /// <summary>Every listed standby must confirm each commit.</summary>
     On,
 
-    /// <summary>So many of the listed standbys confirm each commit, whichever answer first.</summary>
+    /// <summary>Any <c>synchronous_node_count</c> of the listed standbys must confirm each commit.</summary>
     Quorum,
 }
 
-/// <summary>What the operator wants of synchronous replication.</summary>
-/// <param name="IsStrict">Without a standby no commit ends.</param>
-/// <param name="NodeCount">How many standbys are to have each commit; at least 1.</param>
-/// <param name="MaximumLag">A standby that is further behind the best one is not chosen; null: no limit.</param>
+/// <summary>The synchronous replication settings.</summary>
+/// <param name="IsStrict">Whether commits block if no standby is available (<c>synchronous_mode_strict</c>).</param>
+/// <param name="NodeCount">How many standbys must confirm each commit; at least 1.</param>
+/// <param name="MaximumLag">
+/// The lag behind the best standby above which a standby is not chosen; null for no limit.
+/// </param>
 public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, ByteCount? MaximumLag)
 {
     public static readonly SyncSettings Off = new(SyncMode.Off, IsStrict: false, NodeCount: 1, MaximumLag: null);
 
     public bool IsOn => Mode != SyncMode.Off;
 
-    /// <param name="document">The dynamic configuration.</param>
+    /// <summary>Reads the settings from the dynamic configuration.</summary>
     public static SyncSettings Read(JsonObject document)
     {
         ArgumentNullException.ThrowIfNull(document);
-        return new(
+        return new SyncSettings(
             StandbyCluster.In(document) is not null
                 ? SyncMode.Off
                 : ReadMode(document["synchronous_mode"]) ?? SyncMode.Off,
@@ -40,7 +44,7 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
         );
     }
 
-    /// <summary>Any form of the bool parser, or <c>quorum</c> in any case; null for anything else.</summary>
+    /// <summary>Parses a boolean or <c>quorum</c>, ignoring case. Returns null for anything else.</summary>
     public static SyncMode? ReadMode(JsonNode? mode) =>
         ValueParsers.Bool(mode) switch
         {

@@ -3,28 +3,30 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A member's tags, with the meaning that elections and routing give them.</summary>
+/// <summary>A member's tags, which control elections, replication and load balancing.</summary>
 public sealed record Tags
 {
     public static readonly Tags None = new();
 
     public bool NoFailover { get; init; }
 
-    /// <summary>Breaks ties at equal positions; default 1; 0 or less means <see cref="NoFailover"/>.</summary>
+    /// <summary>
+    /// The priority among candidates with the same LSN. The default is 1; 0 or less implies <see cref="NoFailover"/>.
+    /// </summary>
     public int FailoverPriority { get; init; } = 1;
     public bool CloneFrom { get; init; }
     public bool NoLoadBalance { get; init; }
     public bool NoSync { get; init; }
     public int SyncPriority { get; init; } = 1;
 
-    /// <summary>The member to cascade from; nobody: from the leader.</summary>
+    /// <summary>The member to stream from in cascading replication; the empty name means the leader.</summary>
     public NodeName ReplicateFrom { get; init; } = NodeName.Nobody;
     public bool NoStream { get; init; }
 
     /// <summary>The tags as published: a JSON object, <c>{}</c> when there are none.</summary>
     public string Json { get; init; } = "{}";
 
-    /// <summary>These tags, and that this member is not to lead.</summary>
+    /// <summary>Returns a copy with <c>nofailover</c> set.</summary>
     internal Tags WithNoFailover() =>
         this with
         {
@@ -32,7 +34,7 @@ public sealed record Tags
             Json = JsonWith(tags => tags["nofailover"] = true),
         };
 
-    /// <summary>These tags, and that no commit is to wait for this member.</summary>
+    /// <summary>Returns a copy with <c>nosync</c> set.</summary>
     internal Tags WithNoSync() =>
         this with
         {

@@ -5,15 +5,21 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>Reads tags: the local <c>tags</c> section, and what members publish.</summary>
+/// <summary>Reads tags from the local configuration and from what other members publish.</summary>
 public static class TagsReader
 {
-    /// <summary>As configured; <see cref="Tags.Json"/> is what this node publishes of them.</summary>
+    /// <summary>
+    /// Reads the local <c>tags</c> section. <see cref="Tags.Json"/> holds the tags that this node publishes.
+    /// </summary>
     public static Tags Read(JsonObject? tags) =>
         tags is null || tags.Count == 0 ? Tags.None : Meaning(tags) with { Json = JsonText.Compact(Published(tags)) };
 
-    /// <summary>As a member's record or its REST API holds them; <see cref="Tags.Json"/> is that text.</summary>
-    /// <param name="tags">Anything: what is no object counts as no tags, and of a name given twice the last counts.</param>
+    /// <summary>
+    /// Reads the tags in a member record or a REST response. <see cref="Tags.Json"/> holds the original text.
+    /// </summary>
+    /// <param name="tags">
+    /// Any JSON value. A value other than an object means no tags. The last of duplicate keys wins.
+    /// </param>
     public static Tags ReadPublished(JsonElement tags)
     {
         if (tags.ValueKind != JsonValueKind.Object)
@@ -21,7 +27,7 @@ public static class TagsReader
             return Tags.None;
         }
 
-        // A structure says nothing to us; whatever a member put in there must not keep its other tags from being read.
+        // Ignore objects and arrays, so that a custom tag cannot prevent the other tags from being read.
         var scalars = new JsonObject();
         foreach (var tag in tags.EnumerateObject())
         {
@@ -36,7 +42,7 @@ public static class TagsReader
         };
     }
 
-    /// <summary>All but <see cref="Tags.Json"/>.</summary>
+    /// <summary>Parses every property except <see cref="Tags.Json"/>.</summary>
     private static Tags Meaning(JsonObject tags)
     {
         var (mayNotLead, failoverPriority) = Candidacy(tags, "nofailover", "failover_priority");
@@ -54,7 +60,7 @@ public static class TagsReader
         };
     }
 
-    /// <summary>What the operator should look at: a boolean and a priority that contradict each other.</summary>
+    /// <summary>Returns a warning for each boolean tag that contradicts its priority tag.</summary>
     public static ImmutableArray<string> Conflicts(JsonObject? tags)
     {
         string?[] both = tags is null
@@ -63,7 +69,7 @@ public static class TagsReader
         return [.. both.OfType<string>()];
     }
 
-    /// <summary>The tags that go into the member's record, as configured and in that order.</summary>
+    /// <summary>Returns the tags to publish in the member record, in their configured order.</summary>
     public static JsonObject Published(JsonObject tags)
     {
         var published = new JsonObject();
@@ -85,7 +91,10 @@ public static class TagsReader
         return published;
     }
 
-    /// <summary>The boolean wins over the priority; without it a priority of 0 or less excludes.</summary>
+    /// <summary>
+    /// Combines a boolean tag with its priority tag. The boolean takes precedence; without it, a priority of 0 or less
+    /// excludes the member.
+    /// </summary>
     private static (bool Excluded, int Priority) Candidacy(JsonObject tags, string boolean, string priority)
     {
         var excluded = ValueParsers.Bool(tags[boolean]);
@@ -110,7 +119,7 @@ public static class TagsReader
         }
 
         var text = TextualForm.Of(tags[boolean]);
-        return $"Conflicting configuration between {boolean}: {text} and {priority}: {given}. Defaulting to {boolean}: "
-            + $"{text}";
+        return $"Conflicting configuration between {boolean}: {text} and {priority}: {given}. "
+            + $"Defaulting to {boolean}: {text}";
     }
 }

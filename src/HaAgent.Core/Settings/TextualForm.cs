@@ -6,14 +6,14 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// The text by which Patroni tells whether a value has changed: <c>5</c> and <c>"5"</c> are equal, <c>true</c> and
-/// <c>"True"</c> too.
+/// Formats values as Python's <c>str()</c> does. Patroni compares this text to detect changes, so <c>5</c> equals
+/// <c>"5"</c>, and <c>true</c> equals <c>"True"</c>.
 /// </summary>
 public static class TextualForm
 {
     public static bool Same(JsonNode? a, JsonNode? b) => Of(a) == Of(b);
 
-    /// <summary>Maps compared key by key, in any order, everything else by its textual form.</summary>
+    /// <summary>Compares mappings key by key, in any order, and all other values by their text.</summary>
     public static bool SameLeaves(JsonObject a, JsonObject b) =>
         a.Count == b.Count
         && a.All(pair =>
@@ -26,7 +26,8 @@ public static class TextualForm
         );
 
     /// <summary>
-    /// Scalars as they are; inside lists and maps strings are quoted, so that <c>[5]</c> differs from <c>["5"]</c>.
+    /// Formats a value. Strings are quoted only inside lists and mappings, so that <c>[5]</c> differs from
+    /// <c>["5"]</c>.
     /// </summary>
     public static string Of(JsonNode? node) =>
         node is JsonValue value && value.GetValueKind() == JsonValueKind.String
@@ -34,19 +35,22 @@ public static class TextualForm
             : Nested(node);
 
     /// <summary>
-    /// The shortest decimal text that reads back as the same number, always recognisable as a real one: <c>1.0</c>,
+    /// Formats a float as the shortest text that round-trips, always with a fraction or an exponent: <c>1.0</c>,
     /// <c>1e+20</c>.
     /// </summary>
     public static string OfReal(double value)
     {
-        if (double.IsNaN(value) || double.IsInfinity(value))
+        if (double.IsNaN(value))
         {
-            return double.IsNaN(value) ? "nan"
-                : value > 0 ? "inf"
-                : "-inf";
+            return "nan";
         }
 
-        // 17 significant digits always read back; fewer are taken as soon as they do.
+        if (double.IsInfinity(value))
+        {
+            return value > 0 ? "inf" : "-inf";
+        }
+
+        // 17 significant digits always round-trip. Use the fewest digits that do.
         var shortest = value.ToString("E16", CultureInfo.InvariantCulture);
         for (var digits = 0; digits < 17; digits++)
         {

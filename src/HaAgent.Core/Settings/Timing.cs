@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>The three times that go together: lease length, pause between looks, patience with the store. Whole seconds.</summary>
+/// <summary>The timing settings <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c>, in whole seconds.</summary>
 public sealed record Timing(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
 {
-    /// <summary>As an operator writes them: <c>ttl=30, loop_wait=10, retry_timeout=10</c>.</summary>
+    /// <summary>Formats the settings as <c>ttl=30, loop_wait=10, retry_timeout=10</c>.</summary>
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,

@@ -6,29 +6,37 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> after their minimums and the rule between them.
+/// Applies the minimums of <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c>, and the constraint <c>loop_wait +
+/// 2*retry_timeout</c> ≤ <c>ttl</c>.
 /// </summary>
 /// <remarks>
-/// Applied in memory by each node; the stored document stays as it is. Every peer applies the same rule in the same
-/// order. Below a peer's minimums there are our own: what is between the two is used when all members can keep it.
+/// Each node adjusts the values in memory, in the same order as Patroni, and leaves the stored document unchanged.
+/// HaAgent's minimums are lower than Patroni's. Values between the two take effect only if all members support them.
 /// </remarks>
 public static class TimingRule
 {
-    /// <summary>Each peer raises what is below.</summary>
+    /// <summary>
+    /// The upper limit of each setting. A call to etcd may last this long, and the <c>grpc-timeout</c> header can hold
+    /// about 27 hours in milliseconds.
+    /// </summary>
+    internal const int MaxSeconds = 86_400;
+
+    /// <summary>Patroni raises lower values to these minimums.</summary>
     public static readonly Timing PeersMinimums = Of(20, 1, 3);
 
     /// <summary>
-    /// What the lease arithmetic can carry: docs/safety.md. A store raises leases that are shorter than 1.5 of its election
-    /// timeouts, 1.5 s by default; a try of one second is the shortest that is fair to an endpoint.
+    /// The lowest values for which the proof in docs/safety.md holds. By default, etcd extends leases shorter than 1.5
+    /// s, and an endpoint needs at least one second per attempt.
     /// </summary>
     public static readonly Timing Floors = Of(5, 1, 1);
 
     private static readonly string[] Names = ["ttl", "loop_wait", "retry_timeout"];
     private static readonly long[] Defaults = [30, 10, 10];
 
+    /// <summary>Reads and adjusts the timing settings.</summary>
     /// <returns>
-    /// What every peer makes of it, and what is to be used instead when all members can keep it (null: nothing else). Null as a whole
-    /// when a value is no integer; <see cref="Problem"/> says which.
+    /// The values that Patroni would use, and the shorter values if any were configured. Null if a value is not an
+    /// integer; <see cref="Problem"/> then describes it.
     /// </returns>
     internal static (Timing Peers, Timing? Short)? Read(JsonObject document, ImmutableArray<string>.Builder notices)
     {
@@ -50,8 +58,8 @@ public static class TimingRule
         }
 
         var allowed = Raised(given, Floors, notices);
-        var peers = Balanced(Raised(allowed, PeersMinimums, null), notices);
-        var isShort = !allowed.SequenceEqual(Raised(allowed, PeersMinimums, null));
+        var peers = Balanced(Raised(allowed, PeersMinimums, notices: null), notices);
+        var isShort = !allowed.SequenceEqual(Raised(allowed, PeersMinimums, notices: null));
         return (peers, isShort ? Balanced(allowed, notices) : null);
     }
 
@@ -59,7 +67,7 @@ public static class TimingRule
     {
         var name = Names.First(name => document.TryGetPropertyValue(name, out var node) && WholeSeconds(node) is null);
         return $"{name} = '{TextualForm.Of(document[name])}': give a whole number of seconds. "
-            + "The dynamic configuration that holds it is not used; the one before it stays in force.";
+            + "This dynamic configuration is ignored, and the previous one stays in effect.";
     }
 
     private static long[] Raised(long[] values, Timing minimums, ImmutableArray<string>.Builder? notices)
@@ -84,9 +92,8 @@ public static class TimingRule
     {
         var (ttl, loopWait, retryTimeout) = (values[0], values[1], values[2]);
         var violated =
-            $"Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl={ttl}, "
-            + $"loop_wait={loopWait} and "
-            + $"retry_timeout={retryTimeout}.";
+            $"Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", "
+            + $"where ttl={ttl}, loop_wait={loopWait} and retry_timeout={retryTimeout}.";
         if (1 + (2 * retryTimeout) > ttl)
         {
             loopWait = 1;
@@ -108,10 +115,10 @@ public static class TimingRule
     private static long[] Seconds(Timing timing) =>
         [(long)timing.Ttl.TotalSeconds, (long)timing.LoopWait.TotalSeconds, (long)timing.RetryTimeout.TotalSeconds];
 
-    /// <summary>An integer, also as text; a fraction in a number is cut off, as Patroni does it.</summary>
-    /// <returns>Null also above <see cref="DynamicSchema.LongestTtl"/>.</returns>
+    /// <summary>Parses a number or a numeric string. The fraction of a number is truncated, as in Patroni.</summary>
+    /// <returns>Null if the value is invalid or exceeds <see cref="MaxSeconds"/>.</returns>
     internal static int? WholeSeconds(JsonNode? node) =>
-        Integer(node) is <= DynamicSchema.LongestTtl and var seconds ? seconds : null;
+        Integer(node) is <= MaxSeconds and var seconds ? seconds : null;
 
     private static int? Integer(JsonNode? node)
     {

@@ -3,7 +3,9 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>Whether a value counts as given where Patroni asks only that: not null, false, zero, or empty.</summary>
+/// <summary>
+/// Python's truth test, which Patroni applies to many settings. Null, false, zero and empty values are false.
+/// </summary>
 public static class Truthy
 {
     public static bool Is(JsonNode? node) =>

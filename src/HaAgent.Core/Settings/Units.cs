@@ -2,11 +2,13 @@ using System.Globalization;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>Units of memory and time as PostgreSQL writes them: case-sensitive, 1024 per step for memory.</summary>
-/// <remarks>PostgreSQL documentation, "Parameter Names and Values".</remarks>
+/// <summary>
+/// Converts PostgreSQL's units of memory and time. Names are case-sensitive, and memory units are multiples of 1024.
+/// </summary>
+/// <remarks>See "Parameter Names and Values" in the PostgreSQL manual.</remarks>
 internal static class Units
 {
-    // Largest first, so that the next entry is the next smaller unit. Sizes in the last entry's unit.
+    // Units are in descending order. Sizes are in the smallest unit.
     private static readonly (string Name, double Size)[] Memory =
     [
         ("TB", 1024.0 * 1024 * 1024 * 1024),
@@ -27,8 +29,8 @@ internal static class Units
     ];
 
     /// <summary>
-    /// <paramref name="value"/> in <paramref name="baseUnit"/>; null when the units are unknown or of different
-    /// kinds.
+    /// Converts <paramref name="value"/> to <paramref name="baseUnit"/>. Returns null if a unit is unknown or the two
+    /// are of different kinds.
     /// </summary>
     public static double? Convert(double value, string unit, string baseUnit)
     {

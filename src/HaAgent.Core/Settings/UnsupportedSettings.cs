@@ -4,26 +4,23 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// Settings of the whole cluster that this version cannot honour: found by name, never ignored in silence.
+/// Finds the settings that this node cannot honor, so that they are reported and not silently ignored.
 /// </summary>
 public static class UnsupportedSettings
 {
+    /// <summary>Returns the unsupported settings.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    /// <param name="commands">The operator's programs, as far as they can be run.</param>
+    /// <param name="commands">The parsed operator commands.</param>
     public static ImmutableArray<UnsupportedSetting> In(JsonObject document, OperatorCommands commands)
     {
         ArgumentNullException.ThrowIfNull(commands);
         var found = ImmutableArray.CreateBuilder<UnsupportedSetting>();
 
-        // The operator's own last word before a node becomes writable.
+        // The script can veto a promotion, so skipping it would be unsafe.
         if (commands.CannotAskBeforePromotion)
         {
             found.Add(
-                new UnsupportedSetting(
-                    "postgresql.pre_promote",
-                    "(a command that cannot be run as it is written)",
-                    EndangersCommits: true
-                )
+                new UnsupportedSetting("postgresql.pre_promote", "(a malformed command)", EndangersCommits: true)
             );
         }
 

@@ -5,11 +5,14 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// How Patroni reads scalars; shared by the configuration file, the environment and the dynamic configuration.
+/// Parses scalars as Patroni does. Used for the configuration file, the environment and the dynamic configuration.
 /// </summary>
 public static class ValueParsers
 {
-    /// <summary><c>on true yes 1</c> and <c>off false no 0</c>, in any case; null for anything else.</summary>
+    /// <summary>
+    /// Parses <c>on</c>, <c>true</c>, <c>yes</c>, <c>1</c> and <c>off</c>, <c>false</c>, <c>no</c>, <c>0</c>, ignoring
+    /// case. Returns null for anything else.
+    /// </summary>
     public static bool? Bool(JsonNode? node) => Bool(Text(node));
 
     public static bool? Bool(string? text) =>
@@ -21,10 +24,14 @@ public static class ValueParsers
         };
 
     /// <summary>
-    /// Sign, hexadecimal <c>0x</c>, octal with a leading zero, decimal; a fraction or exponent is rounded half to even.
-    /// With <paramref name="baseUnit"/> (<c>B kB MB</c>, <c>ms s min</c>, also multiples such as <c>8kB</c>) a unit
-    /// may follow. Null when invalid.
+    /// Parses a signed decimal, hexadecimal (<c>0x</c>) or octal (leading zero) integer. A fraction is rounded half to
+    /// even.
     /// </summary>
+    /// <param name="baseUnit">
+    /// The unit of the result, such as <c>MB</c>, <c>ms</c> or <c>8kB</c>. If it is given, the value may have a unit
+    /// suffix.
+    /// </param>
+    /// <returns>Null if the value is invalid.</returns>
     public static long? Integer(JsonNode? node, string? baseUnit = null) => Integer(Text(node), baseUnit);
 
     public static long? Integer(string? text, string? baseUnit = null)
@@ -34,26 +41,25 @@ public static class ValueParsers
             return null;
         }
 
-        // Without a unit a whole number never goes through floating point: 2^53 + 1 stays what it is.
+        // An integer without a unit bypasses floating point, so that values above 2^53 stay exact.
         return unit.Length == 0 && NumberText.Whole(number) is { } whole
             ? whole
             : Rounded(Measured(number, unit, baseUnit));
     }
 
     /// <summary>
-    /// A decimal number with an optional exponent, and an optional unit as for <see cref="Integer(string?,
-    /// string?)"/>.
+    /// Parses a decimal number with an optional exponent and unit. Returns null if the value is invalid.
     /// </summary>
     /// <remarks>
-    /// A fraction of a unit is rounded to whole numbers of the next smaller one, as PostgreSQL does: <c>0.00051ms</c>
-    /// is <c>0.001</c>.
+    /// As in PostgreSQL, a fractional value is rounded to a multiple of the next smaller unit: <c>0.00051ms</c> is
+    /// <c>0.001</c>.
     /// </remarks>
     public static double? Real(JsonNode? node, string? baseUnit = null) => Real(Text(node), baseUnit);
 
     public static double? Real(string? text, string? baseUnit = null) =>
         NumberText.Split(text) is var (number, unit) ? Measured(number, unit, baseUnit) : null;
 
-    /// <summary>A scalar as text; null for null, objects and arrays.</summary>
+    /// <summary>Returns a scalar as text; null for null, objects and arrays.</summary>
     public static string? Text(JsonNode? node) =>
         node switch
         {
@@ -69,7 +75,7 @@ public static class ValueParsers
             _ => null,
         };
 
-    /// <summary>A list, or a string of items separated by commas; trimmed, without empty ones.</summary>
+    /// <summary>Parses a list or a comma-separated string. Items are trimmed, and empty items are dropped.</summary>
     public static IReadOnlyList<string> List(JsonNode? node)
     {
         var items = node is JsonArray array ? array.Select(Text) : Text(node)?.Split(',') ?? [];
@@ -77,10 +83,12 @@ public static class ValueParsers
     }
 
     /// <summary>
-    /// <c>host:port</c>, split at the last colon; an IPv6 host with or without brackets, returned without. Several hosts,
-    /// separated by commas, share one port and are returned joined by commas.
+    /// Splits <c>host:port</c> at the last colon. Brackets around an IPv6 host are optional and are removed. Several
+    /// comma-separated hosts may share one port.
     /// </summary>
-    /// <returns>Null when there is no usable port. The host may be empty: all interfaces, for a <c>listen</c>.</returns>
+    /// <returns>
+    /// Null if there is no valid port. The host may be empty, which means all interfaces in a <c>listen</c> setting.
+    /// </returns>
     public static (string Host, int Port)? HostAndPort(string? text, int? defaultPort)
     {
         text = text?.Trim();
@@ -97,13 +105,14 @@ public static class ValueParsers
 
         return
             int.TryParse(text.AsSpan(colon + 1).Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var given)
-            && given <= 65535
+            && given <= ushort.MaxValue
             ? (WithoutBrackets(text[..colon]), given)
             : null;
     }
 
     /// <summary>
-    /// As a whole an address, and not an address, a colon and a port: then the port counts, as it does for Patroni.
+    /// Whether the text is an IPv6 address without a port. If it could also be an address followed by a port, the port
+    /// wins, as in Patroni.
     /// </summary>
     private static bool IsBareIpv6(string text, int lastColon)
     {

@@ -7,10 +7,13 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>What is news to the operator's scripts: what they were told, against what is. Pure.</summary>
+/// <summary>
+/// Decides which callback is due by comparing the server's state with the state last reported to callbacks.
+/// </summary>
 internal static class Announcements
 {
-    /// <returns>What they know from now on, and what is to be told for it; null: nothing.</returns>
+    /// <summary>Evaluates a new view.</summary>
+    /// <returns>The state that callbacks know afterward, and the callback to run, if any.</returns>
     public static (AnnouncedRole? Announced, Callback? News) After(NodeView v)
     {
         var told = v.State.UpkeepDone.AnnouncedRole is { } known
@@ -24,28 +27,33 @@ internal static class Announcements
             return (told, null);
         }
 
-        // An address may still be here on the word of an agent that hung until the guard ended its primary.
+        // The previous agent may have hung until the lease guard stopped its primary. Its callbacks may have left a
+        // virtual IP address on this host.
         told ??= v.Guard.HadFired ? AnnouncedRole.ByAnEarlierAgent : null;
         if (v.Sql() is { } sql && v.Postgres.Process is ServerProcess.Running { Pid: var pid })
         {
-            // Addresses are moved on the word that this is the primary: not for one that is about to be fenced.
-            return sql.InRecovery
-                    ? Up(told, IsStandbyLeader(v, told) ? PostgresRole.StandbyLeader : PostgresRole.Replica, pid)
-                : v.MayStillLead() ? Up(told, PostgresRole.Primary, pid)
-                : (told, null);
+            if (sql.InRecovery)
+            {
+                return Up(told, IsStandbyLeader(v, told) ? PostgresRole.StandbyLeader : PostgresRole.Replica, pid);
+            }
+
+            // Callbacks move virtual IP addresses to the primary, so do not report one that is about to be fenced.
+            return v.MayStillLead() ? Up(told, PostgresRole.Primary, pid) : (told, null);
         }
 
         return told is null or { Pid: 0 } || v.Running() ? (told, null) : Down(v, told);
     }
 
-    /// <summary>A reload that a new role brings with it is no news of its own.</summary>
-    /// <param name="before">What the server had been told to be.</param>
+    /// <summary>
+    /// Returns the <c>on_reload</c> callback, or null if the reload was part of a start or a role change.
+    /// </summary>
+    /// <param name="before">The configuration that was applied before the reload.</param>
     public static Callback? OfReload(AppliedConfiguration? before, AppliedConfiguration applied, AnnouncedRole? told) =>
         before?.Pid == applied.Pid && before.AsPrimary == applied.AsPrimary && told?.Pid == applied.Pid
-            ? new(CallbackKind.OnReload, told.Role)
+            ? new Callback(CallbackKind.OnReload, told.Role)
             : null;
 
-    /// <summary>An outage of the store changes nothing for who follows the remote primary.</summary>
+    /// <summary>During a DCS outage, the last reported role is kept.</summary>
     private static bool IsStandbyLeader(NodeView v, AnnouncedRole? told) =>
         v.StoreIsSilent() ? told?.Role == PostgresRole.StandbyLeader : v.LeadsStandbyCluster();
 
@@ -56,11 +64,13 @@ internal static class Announcements
             return (told, null);
         }
 
-        var kind =
-            told is not null && told.Role != role ? CallbackKind.OnRoleChange
-            : told is { InRestart: true } ? CallbackKind.OnRestart
-            : CallbackKind.OnStart;
-        return (new(role, pid), new(kind, role));
+        var kind = told switch
+        {
+            not null when told.Role != role => CallbackKind.OnRoleChange,
+            { InRestart: true } => CallbackKind.OnRestart,
+            _ => CallbackKind.OnStart,
+        };
+        return (new AnnouncedRole(role, pid), new Callback(kind, role));
     }
 
     private static (AnnouncedRole? Announced, Callback? News) Down(NodeView v, AnnouncedRole told)
@@ -72,12 +82,16 @@ internal static class Announcements
 
         if (v.State.Server.WasStoppedByAgent || v.Guard.Fired)
         {
-            return (told with { Pid = 0 }, new(CallbackKind.OnStop, told.Role));
+            return (told with { Pid = 0 }, new Callback(CallbackKind.OnStop, told.Role));
         }
 
-        // It died by itself, and may be a primary again in a moment; without the key it is none any more.
-        return told.Role == PostgresRole.Primary && !v.HasLease() && v.NothingComesUp() && !v.Paused()
-            ? (new(PostgresRole.Demoted, 0), new(CallbackKind.OnRoleChange, PostgresRole.Demoted))
+        // A crashed primary may restart in a moment. Report a demotion only once this node has lost the leader lock.
+        var hasLostLock = told.Role == PostgresRole.Primary && !v.HasLease();
+        return hasLostLock && v.NothingComesUp() && !v.Paused()
+            ? (
+                new AnnouncedRole(PostgresRole.Demoted, 0),
+                new Callback(CallbackKind.OnRoleChange, PostgresRole.Demoted)
+            )
             : (told, null);
     }
 

@@ -5,10 +5,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Has the operator's scripts told what became of the local server.</summary>
+/// <summary>Queues the operator's callbacks when the state of the local server changes.</summary>
 internal sealed class Announcer(IOperatorScripts scripts, ISettingsSource settings, LiveNode node)
 {
-    /// <summary>With each new view.</summary>
+    /// <summary>Queues the callback that is due, if any. Called with each new view.</summary>
     public void Follow(NodeView v)
     {
         var (told, news) = Announcements.After(v);
@@ -16,7 +16,8 @@ internal sealed class Announcer(IOperatorScripts scripts, ISettingsSource settin
         Tell(news);
     }
 
-    /// <param name="before">What the server had been told to be before it was reloaded.</param>
+    /// <summary>Queues <c>on_reload</c> if it is due.</summary>
+    /// <param name="before">The configuration that was applied before the reload.</param>
     public void Reloaded(AppliedConfiguration? before, AppliedConfiguration applied) =>
         Tell(Announcements.OfReload(before, applied, node.State.UpkeepDone.AnnouncedRole));
 

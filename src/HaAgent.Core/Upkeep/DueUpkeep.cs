@@ -5,7 +5,7 @@ using HaAgent.Core.Pump;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Determines which upkeep is due, in the order of execution. Does no I/O.</summary>
+/// <summary>Determines which housekeeping tasks are due. Does no I/O.</summary>
 internal static class DueUpkeep
 {
     private static readonly ImmutableArray<(string Activity, Func<NodeView, NodeIdentity, Duty?> Due)> Checks =
@@ -23,7 +23,10 @@ internal static class DueUpkeep
         ("the check for a switchover", (v, _) => WarmUp(v)),
     ];
 
-    /// <param name="faults">If given, a check that throws is reported there, and the other checks still run.</param>
+    /// <summary>Returns the due tasks in the order of execution.</summary>
+    /// <param name="faults">
+    /// If given, receives the exception of a failing check, and the other checks still run.
+    /// </param>
     public static ImmutableArray<Duty> Due(NodeView v, NodeIdentity identity, FaultBarrier? faults = null)
     {
         var duties = ImmutableArray.CreateBuilder<Duty>();
@@ -46,13 +49,17 @@ internal static class DueUpkeep
     }
 
     private static Duty.Checkpoint? Checkpoint(NodeView v) =>
-        v.State.UpkeepDone.Checkpoint == CheckpointState.Due && v.Sql() is { InRecovery: false } ? new() : null;
+        v.State.UpkeepDone.Checkpoint == CheckpointState.Due && v.Sql() is { InRecovery: false }
+            ? new Duty.Checkpoint()
+            : null;
 
     private static Duty.ResumeReplay? ResumeReplay(NodeView v) =>
-        v.Sql() is { InRecovery: true, ReplayPaused: true } && !v.Paused() && v.Job is null ? new() : null;
+        v.Sql() is { InRecovery: true, ReplayPaused: true } && !v.Paused() && v.Job is null
+            ? new Duty.ResumeReplay()
+            : null;
 
     private static Duty.KeepSession? KeepSession(NodeView v) =>
-        !v.HasLease() && !v.StoreIsSilent() && IsSessionDue(v) ? new() : null;
+        !v.HasLease() && !v.StoreIsSilent() && IsSessionDue(v) ? new Duty.KeepSession() : null;
 
     private static Duty.WarmUp? WarmUp(NodeView v)
     {
@@ -62,12 +69,12 @@ internal static class DueUpkeep
         }
 
         var request = v.Cluster!.Failover.Version; // a request implies that the DCS has answered
-        return v.State.UpkeepDone.WarmedUpFor == request ? null : new(Candidates.Rivals(v), request);
+        return v.State.UpkeepDone.WarmedUpFor == request ? null : new Duty.WarmUp(Candidates.Rivals(v), request);
     }
 
     /// <summary>
-    /// The session is due at each tick, even one that comes slightly early. Waiting for the next tick would take two
-    /// <c>loop_wait</c>s, which is the shortest allowed lease.
+    /// The session is renewed at every tick, even one that comes slightly early. Skipping a tick would leave a gap of
+    /// twice <c>loop_wait</c>, which can be almost the whole <c>ttl</c>.
     /// </summary>
     private static bool IsSessionDue(NodeView v) =>
         v.State.UpkeepDone.SessionKeptAt is not { } kept

@@ -7,7 +7,9 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>One piece of upkeep that is due. Idempotent; failing is no reason to change one's mind about the role.</summary>
+/// <summary>
+/// A housekeeping task that is due. Tasks are idempotent, and a failure never affects the node's role.
+/// </summary>
 internal abstract record Duty(string Name)
 {
     public sealed record WriteMember(string Json) : Duty("member record");
@@ -16,11 +18,13 @@ internal abstract record Duty(string Name)
 
     public sealed record WriteStatus(string Json) : Duty("status record");
 
-    /// <summary>Name to API URL of <paramref name="Members"/>, over the version that was seen.</summary>
+    /// <summary>Writes <c>/failsafe</c> if it still has the version <see cref="Over"/>.</summary>
     public sealed record WriteFailsafe(string Json, ImmutableSortedDictionary<string, string> Members, DcsVersion Over)
         : Duty("failsafe record");
 
-    /// <summary>Rebuild the history from the local history file of <paramref name="Timeline"/>; 1: write an empty one.</summary>
+    /// <summary>
+    /// Rebuilds <c>/history</c> from the local history file of <see cref="Timeline"/>. Timeline 1 has an empty history.
+    /// </summary>
     public sealed record WriteHistory(Timeline Timeline, ImmutableArray<HistoryLine> Stored) : Duty("history record");
 
     public sealed record RepairRecreatedSlots(string Json, DcsVersion Over) : Duty("record of recreated slots");
@@ -33,7 +37,7 @@ internal abstract record Duty(string Name)
 
     public sealed record ResumeReplay() : Duty("resume of replay");
 
-    /// <summary>For the request of this version: once.</summary>
+    /// <summary>Opens connections to the other members, once for each version of <c>/failover</c>.</summary>
     public sealed record WarmUp(ImmutableArray<PeerAddress> Peers, DcsVersion Request)
         : Duty("connections to the members");
 }

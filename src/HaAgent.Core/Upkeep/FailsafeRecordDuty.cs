@@ -5,9 +5,13 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>The list of members whom a leader without the store would ask. Who does not stand there does not lead after it.</summary>
+/// <summary>
+/// Maintains <c>/failsafe</c>, the list of members that the leader must contact during a DCS outage. A member that is
+/// not listed cannot succeed that leader.
+/// </summary>
 /// <remarks>
-/// A new leader writes it once even if nothing differs: only what it has written itself is certain to be there when the store falls silent.
+/// A new leader writes the key once even if it is unchanged. During an outage it can rely only on a list that it wrote
+/// itself.
 /// </remarks>
 internal static class FailsafeRecordDuty
 {
@@ -20,7 +24,7 @@ internal static class FailsafeRecordDuty
 
         if (!v.Settings.Failsafe)
         {
-            // Emptied once the mode is off: then nobody goes by it any more.
+            // Empty the list when the mode is off, so that it no longer restricts elections.
             var isInUse = cluster.Failsafe is { IsEmpty: false } || cluster.IsUnreadable(DcsRecord.Failsafe);
             return isInUse ? Write(ImmutableSortedDictionary<string, string>.Empty, cluster) : null;
         }
@@ -32,7 +36,8 @@ internal static class FailsafeRecordDuty
     }
 
     /// <summary>
-    /// Nobody is taken off the list right after an outage of the store: if this leader were lost then, nobody could lead after it.
+    /// Returns the members to list. No member is removed right after a DCS outage, when member keys may still be
+    /// missing: if this leader then failed, no member could succeed it.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> Members(
         NodeView v,
@@ -41,12 +46,11 @@ internal static class FailsafeRecordDuty
     )
     {
         var before = v.ListsAllMembers() ? null : cluster.Failsafe;
+        var current = cluster
+            .Members.Where(member => member.ApiUrl is not null)
+            .Select(member => KeyValuePair.Create(member.Name.Value, member.ApiUrl!));
         return (before ?? ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal))
-            .SetItems(
-                cluster
-                    .Members.Where(member => member.ApiUrl is not null)
-                    .Select(member => KeyValuePair.Create(member.Name.Value, member.ApiUrl!))
-            ) // filtered before
+            .SetItems(current)
             .SetItem(v.Self.Value, v.Settings.ApiUrl ?? identity.ApiUrl);
     }
 

@@ -5,10 +5,10 @@ using HaAgent.Core.Operations;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Keeps <c>/history</c>, and which timeline numbers are taken, in line with the leader's own timeline.</summary>
+/// <summary>Keeps <c>/history</c> and <c>/haagent/timelines</c> consistent with the leader's timeline.</summary>
 /// <remarks>
-/// Only whom the store calls the leader writes: one that still counts on a lease that the store has dropped early would write over its
-/// successor's line, and that one over its, for as long as both do.
+/// A node writes these keys only if the DCS shows it as the leader. A valid local lease is not enough: if the DCS
+/// dropped the lease early, the node and its successor would keep overwriting each other's history.
 /// </remarks>
 internal static class HistoryDuty
 {
@@ -16,8 +16,9 @@ internal static class HistoryDuty
         v.HasLease() && v.Job is null && v.Sql() is { InRecovery: false, Timeline: var own } ? Missing(v, own) : null;
 
     /// <summary>
-    /// Before the key is given away. An agent that is told to end right after a promotion may not have come to it yet, and a replica on the
-    /// branch that the cluster has left must learn of that before it races.
+    /// Returns the write that is still missing when the leader lock is about to be released. An agent that stops right
+    /// after a promotion may not have written the history yet, and replicas on the abandoned branch need it before the
+    /// election.
     /// </summary>
     public static Duty.WriteHistory? DueBeforeRelease(NodeView v) =>
         v.State.Operation is Switchover { Step: SwitchoverStep.Confirming, Timeline: var own } ? Missing(v, own) : null;
@@ -38,6 +39,6 @@ internal static class HistoryDuty
                     && cluster.ClusterTimeline == own
                     && cluster.Timelines.Highest >= own;
         var needsRepair = cluster.IsUnreadable(DcsRecord.History) || cluster.IsUnreadable(DcsRecord.Timelines);
-        return isThere && !needsRepair ? null : new(own, stored);
+        return isThere && !needsRepair ? null : new Duty.WriteHistory(own, stored);
     }
 }

@@ -7,10 +7,13 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Writes <c>/history</c>, and which timeline numbers are taken, from the history file of the local server.</summary>
+/// <summary>
+/// Writes <c>/history</c> and <c>/haagent/timelines</c> from the local server's timeline history file.
+/// </summary>
 internal sealed class HistoryKeeper(IDcs dcs, IPostgresServer postgres)
 {
-    /// <returns>What became of each of the two records. <see cref="WriteOutcome.Written"/> also where there was nothing to change.</returns>
+    /// <summary>Writes both keys if they are out of date.</summary>
+    /// <returns>The outcome for each key; <see cref="WriteOutcome.Written"/> also if no write was needed.</returns>
     public async Task<(WriteOutcome History, WriteOutcome Numbers)> WriteAsync(
         NodeView v,
         Duty.WriteHistory duty,
@@ -33,7 +36,7 @@ internal sealed class HistoryKeeper(IDcs dcs, IPostgresServer postgres)
         var history =
             record == HistoryRecordWriter.Write(duty.Stored) && !IsUnreadable(v, DcsRecord.History)
                 ? WriteOutcome.Written
-                : await dcs.WriteAsync(DcsRecord.History, record, null, notAfter, stop);
+                : await dcs.WriteAsync(DcsRecord.History, record, expected: null, notAfter, stop);
         return (history, await WriteNumbersAsync(v, duty.Timeline, lines, notAfter, stop));
     }
 
@@ -57,8 +60,10 @@ internal sealed class HistoryKeeper(IDcs dcs, IPostgresServer postgres)
         }
 
         var highest = seen.Highest > own ? seen.Highest : own;
-        var parent = lines.IsEmpty ? WalPosition.Unknown : new(lines[^1].ParentTimeline, lines[^1].SwitchPoint);
-        var value = TimelineNumbersWriter.Write(new(highest, own, v.Self, parent, seen.Version));
+        var parent = lines.IsEmpty
+            ? WalPosition.Unknown
+            : new WalPosition(lines[^1].ParentTimeline, lines[^1].SwitchPoint);
+        var value = TimelineNumbersWriter.Write(new TimelineNumbers(highest, own, v.Self, parent, seen.Version));
         return await dcs.WriteAsync(DcsRecord.Timelines, value, seen.Version, notAfter, stop);
     }
 

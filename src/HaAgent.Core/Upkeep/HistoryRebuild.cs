@@ -6,10 +6,13 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>The cluster's history from the local history file: its last line is this node's own promotion. Pure.</summary>
+/// <summary>
+/// Builds the content of <c>/history</c> from the local history file, whose last line is this node's promotion.
+/// </summary>
 internal static class HistoryRebuild
 {
-    /// <param name="keep">At most so many lines, the newest; 0: all.</param>
+    /// <summary>Merges the file with the timestamps and leader names that are already stored.</summary>
+    /// <param name="keep">The maximum number of lines, counted from the newest; 0 for no limit.</param>
     public static ImmutableArray<HistoryLine> From(
         HistoryFile file,
         ImmutableArray<HistoryLine> stored,
@@ -17,15 +20,13 @@ internal static class HistoryRebuild
         int keep
     )
     {
+        var promotedAt = file.ModifiedAt.ToString("yyyy-MM-dd'T'HH:mm:ss.ffffffzzz", CultureInfo.InvariantCulture);
         var lines = file.Lines.Select(
             (line, i) =>
                 i == file.Lines.Length - 1
                     ? line with
                     {
-                        Timestamp = file.ModifiedAt.ToString(
-                            "yyyy-MM-dd'T'HH:mm:ss.ffffffzzz",
-                            CultureInfo.InvariantCulture
-                        ),
+                        Timestamp = promotedAt,
                         NewLeader = self.Value,
                     }
                     : Known(line, stored)

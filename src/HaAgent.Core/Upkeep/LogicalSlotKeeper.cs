@@ -2,29 +2,22 @@ using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
 /// <summary>
-/// Makes the operator's logical slots on the primary. On a replica it moves the copies, and finds out which are missing, and which a subscriber could use after a
-/// promotion. Beside the other upkeep, for PostgreSQL may take minutes for it. And it warns of any slot that fills the disk.
+/// Maintains the permanent logical slots. On the primary it creates them. On a replica it advances the copies and
+/// determines which are missing and which are usable after a promotion. It also starts the disk space check.
 /// </summary>
-internal sealed class LogicalSlotKeeper(
-    IPostgresServer postgres,
-    RecreatedSlotReporter recreated,
-    LiveNode node,
-    Background background,
-    ILogger logger
-)
+/// <remarks>This work can take minutes, so it runs independently of the other housekeeping tasks.</remarks>
+internal sealed class LogicalSlotKeeper(IPostgresServer postgres, RecreatedSlotReporter recreated, LoopServices loop)
 {
     private const string Activity = "the maintenance of logical slots";
 
     private readonly SlotSafety _safety = new();
-    private readonly SlotSpace _space = new(postgres, node, background, logger);
+    private readonly SlotSpace _space = new(postgres, loop);
     private readonly SortedSet<string> _lackingWal = new(StringComparer.Ordinal);
     private readonly List<string> _failedCopies = [];
     private (int Pid, bool InRecovery, bool FollowsPrimary) _situation;
@@ -32,7 +25,9 @@ internal sealed class LogicalSlotKeeper(
     private string _complaint = "";
     private string _taken = "";
 
-    /// <summary>Runs at each tick and after a start or a role change, unless the last run is still under way.</summary>
+    /// <summary>
+    /// Starts a round at each tick and after a start or a role change, unless the previous round is still running.
+    /// </summary>
     public void Start(NodeView v)
     {
         _space.Start(v);
@@ -56,12 +51,8 @@ internal sealed class LogicalSlotKeeper(
         _situation = situation;
         if (v.Cluster is not { } cluster || FailsafeView.GoesByMembers(v))
         {
-            Work(
-                v,
-                [],
-                sql.InRecovery ? Advances(sql, v.Settings.PermanentSlots, v.State.Failsafe.Passed) : [],
-                leader: null
-            );
+            var advances = sql.InRecovery ? Advances(sql, v.Settings.PermanentSlots, v.State.Failsafe.Passed) : [];
+            Work(v, wanted: [], advances, leader: null);
             return;
         }
 
@@ -71,7 +62,7 @@ internal sealed class LogicalSlotKeeper(
         {
             if (_safety.Promoted() is { Length: > 0 } unsafeSlots)
             {
-                SlotLog.MaybeUnsafe(logger, unsafeSlots);
+                SlotLog.MaybeUnsafe(loop.Logger, unsafeSlots);
             }
         }
         else
@@ -88,20 +79,24 @@ internal sealed class LogicalSlotKeeper(
         Work(v, wanted, changes, leader);
     }
 
-    /// <summary>What is missing on the primary, and what has fallen behind elsewhere.</summary>
+    /// <summary>Returns the slots to create on a primary, or the copies to advance on a replica.</summary>
     public static ImmutableArray<SlotChange> Changes(NodeView v, SqlReading.Answered sql, ClusterState cluster)
     {
         if (!sql.InRecovery)
         {
-            return v.HasKey()
-                ?
-                [
-                    .. WantedSlots
-                        .Logical(v, sql, cluster)
-                        .Where(wanted => !sql.Slots.Any(slot => slot.Name == wanted.Name))
-                        .Select(wanted => new SlotChange.CreateLogical(wanted.Name, wanted.Database!, wanted.Plugin!)),
-                ] // of a logical one
-                : [];
+            if (!v.HasKey())
+            {
+                return [];
+            }
+
+            // A logical slot always has a database and a plugin.
+            return
+            [
+                .. WantedSlots
+                    .Logical(v, sql, cluster)
+                    .Where(wanted => !sql.Slots.Any(slot => slot.Name == wanted.Name))
+                    .Select(wanted => new SlotChange.CreateLogical(wanted.Name, wanted.Database!, wanted.Plugin!)),
+            ];
         }
 
         return v.LeaderIsAnother()
@@ -109,8 +104,11 @@ internal sealed class LogicalSlotKeeper(
             : [];
     }
 
-    /// <summary>Copies follow the leader's slots.</summary>
-    /// <remarks>Never beyond what is replayed here: a subscriber would not get what comes before the slot's position.</remarks>
+    /// <summary>Advances the copies to the positions of the leader's slots.</summary>
+    /// <remarks>
+    /// A copy never moves past the local replay LSN. After a promotion, the subscriber would miss any changes before
+    /// the slot's position.
+    /// </remarks>
     private static ImmutableArray<SlotChange> Advances(
         SqlReading.Answered sql,
         ImmutableArray<PermanentSlot> wanted,
@@ -121,7 +119,7 @@ internal sealed class LogicalSlotKeeper(
             where slot is { IsPhysical: false, Active: false, IsLost: false, IsFailover: false } && wanted.Any(slot.Is)
             let to = SlotPositions.Here(sql, told.GetValueOrDefault(slot.Name))
             where to > slot.ConfirmedFlush
-            select new SlotChange.AdvanceLogical(slot.Name, slot.Database!, to), // logical ones have a database
+            select new SlotChange.AdvanceLogical(slot.Name, slot.Database!, to),
         ];
 
     private void Work(
@@ -134,7 +132,7 @@ internal sealed class LogicalSlotKeeper(
         if (!changes.IsEmpty || leader is not null)
         {
             _isBusy = true;
-            background.Run(RunAsync(() => WorkAsync(v, wanted, changes, leader)));
+            loop.Background.Run(RunAsync(() => WorkAsync(v, wanted, changes, leader)));
         }
         else
         {
@@ -144,8 +142,8 @@ internal sealed class LogicalSlotKeeper(
 
     private async Task RunAsync(Func<Task> work)
     {
-        await background.Faults.RunAsync(Activity, work);
-        await background.Faults.BackOffAsync(Activity);
+        await loop.Faults.RunAsync(Activity, work);
+        await loop.Faults.BackOffAsync(Activity);
         _isBusy = false;
     }
 
@@ -179,13 +177,10 @@ internal sealed class LogicalSlotKeeper(
             refused.AddRange(
                 changes.OfType<SlotChange.CreateLogical>().Where(_ => !changed.Done).Select(slot => slot.Name)
             );
-            foreach (
-                var made in changes
-                    .OfType<SlotChange.CreateLogical>()
-                    .Where(made => changed.Done && v.Cluster!.Status.Slots.ContainsKey(made.Name))
-            )
+            var created = changes.OfType<SlotChange.CreateLogical>().Where(_ => changed.Done);
+            foreach (var slot in created.Where(slot => v.Cluster!.Status.Slots.ContainsKey(slot.Name)))
             {
-                SlotLog.MadeAnew(logger, made.Name);
+                SlotLog.MadeAnew(loop.Logger, slot.Name);
             }
 
             postgres.ProbeSoon();
@@ -195,7 +190,8 @@ internal sealed class LogicalSlotKeeper(
         Complain(string.Join("; ", problems.Where(problem => problem.Length > 0)));
     }
 
-    /// <returns>The unverified copies that have all their WAL, and the names of those that will get the rest.</returns>
+    /// <summary>Fetches the missing WAL of the unverified copies.</summary>
+    /// <returns>The copies that have all their WAL, and the names of those that are still being fetched.</returns>
     private async Task<(List<SlotReading> Complete, List<string> Fetching)> FetchWalAsync(
         NodeView v,
         Upstream leader,
@@ -204,7 +200,8 @@ internal sealed class LogicalSlotKeeper(
     {
         var (complete, fetching) = (new List<SlotReading>(), new List<string>());
         _failedCopies.Clear();
-        foreach (var copy in v.Sql()!.Slots.Where(slot => _safety.IsUnverified(slot.Name))) // Start has checked it
+        // the server answered the probe
+        foreach (var copy in v.Sql()!.Slots.Where(slot => _safety.IsUnverified(slot.Name)))
         {
             var fetch = await postgres.FetchSlotWalAsync(leader, copy.Name, CancellationToken.None);
             if (fetch.Problem.Length > 0)
@@ -241,7 +238,7 @@ internal sealed class LogicalSlotKeeper(
         List<string> refused
     )
     {
-        var own = WantedSlots.SlotOnPrimary(v, v.Cluster!)!; // or none would be wanted
+        var own = WantedSlots.SlotOnPrimary(v, v.Cluster!)!; // without it, no slots are wanted
         var there = await postgres.AskSlotsAsync(leader, own, wanted, CancellationToken.None);
         if (there.Detail.Length > 0)
         {
@@ -249,7 +246,7 @@ internal sealed class LogicalSlotKeeper(
             refused.AddRange(WantedSlots.Missing(v).Select(slot => slot.Name));
         }
 
-        var present = v.Sql()!.Slots.Select(copy => copy.Name); // Start has checked it
+        var present = v.Sql()!.Slots.Select(copy => copy.Name); // the server answered the probe
         foreach (var slot in there.Slots.Where(slot => slot.Objection.Length > 0 && !present.Contains(slot.Name)))
         {
             problems.Add($"{slot.Name} cannot be copied: {slot.Objection}");
@@ -257,18 +254,17 @@ internal sealed class LogicalSlotKeeper(
         }
 
         var copyable = there.Slots.Where(slot => slot.Objection.Length == 0).Select(slot => slot.Name);
-        node.Report(new SlotsCompared([.. copyable]));
+        loop.Node.Report(new SlotsCompared([.. copyable]));
         foreach (var name in _safety.Compared(there, complete))
         {
-            SlotLog.IsSafe(logger, name);
+            SlotLog.IsSafe(loop.Logger, name);
         }
     }
 
-    /// <summary>Advances copies that are not yet usable to the position that they already have.</summary>
+    /// <summary>Advances copies that are not yet usable to their current position.</summary>
     /// <remarks>
-    /// One advance moves <c>catalog_xmin</c> only to its first candidate. A second one moves it as far as the
-    /// primary's.
-    /// Without it, the copy for an idle consumer would never be verified.
+    /// The first advance moves <c>catalog_xmin</c> only to its first candidate value. A second one moves it as far as
+    /// on the primary. Without this step, the copy for an idle consumer would never be verified.
     /// </remarks>
     private IEnumerable<SlotChange> Refreshes(
         NodeView v,
@@ -277,11 +273,12 @@ internal sealed class LogicalSlotKeeper(
     ) =>
         from copy in complete
         where !_safety.Usable.Contains(copy.Name) && !planned.Any(change => change.Name == copy.Name)
-        where !copy.Active && copy.ConfirmedFlush <= v.Sql()!.Replayed // Start has checked it
+        where !copy.Active && copy.ConfirmedFlush <= v.Sql()!.Replayed
         select new SlotChange.AdvanceLogical(copy.Name, copy.Database!, copy.ConfirmedFlush);
 
     /// <summary>
-    /// A copy that was promoted without its WAL can never be read. Dropping it has it recreated and reported.
+    /// Drops copies that were promoted without their WAL and can never be read. They are then recreated and reported as
+    /// lost.
     /// </summary>
     private IEnumerable<SlotChange> DropsAfterPromotion(NodeView v, SqlReading.Answered sql)
     {
@@ -296,25 +293,25 @@ internal sealed class LogicalSlotKeeper(
 
     private void Report(List<string> refused)
     {
-        if (!refused.SequenceEqual(node.State.UpkeepDone.SlotsRefused))
+        if (!refused.SequenceEqual(loop.Node.State.UpkeepDone.SlotsRefused))
         {
-            node.Report(new SlotsRefused([.. refused]));
+            loop.Node.Report(new SlotsRefused([.. refused]));
         }
 
-        var (verified, usable) = (node.State.UpkeepDone.VerifiedSlots, _safety.Usable.ToImmutableArray());
+        var (verified, usable) = (loop.Node.State.UpkeepDone.VerifiedSlots, _safety.Usable.ToImmutableArray());
         var isSame = usable.SequenceEqual(verified.Names) && _failedCopies.SequenceEqual(verified.Failed);
         if (!isSame || (!usable.IsEmpty && verified.Pid != _safety.Pid))
         {
-            node.Report(new SlotCopiesVerified(_safety.Pid, usable) { Failed = [.. _failedCopies] });
+            loop.Node.Report(new SlotCopiesVerified(_safety.Pid, usable) { Failed = [.. _failedCopies] });
         }
     }
 
-    /// <summary>What is wrong may stay so for days: it is told once.</summary>
+    /// <summary>Logs problems only when they change, because they may last for days.</summary>
     private void Complain(string problems)
     {
         if (problems != _complaint && problems.Length > 0)
         {
-            SlotLog.NotAsWanted(logger, problems);
+            SlotLog.NotAsWanted(loop.Logger, problems);
         }
 
         _complaint = problems;
@@ -325,7 +322,7 @@ internal sealed class LogicalSlotKeeper(
         var taken = string.Join(", ", WantedSlots.NamedLikeMembers(v, cluster));
         if (taken != _taken && taken.Length > 0)
         {
-            SlotLog.NameIsTaken(logger, taken);
+            SlotLog.NameIsTaken(loop.Logger, taken);
         }
 
         _taken = taken;

@@ -6,7 +6,9 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Publishes this member: at once when its state changes, positions alone once a cycle.</summary>
+/// <summary>
+/// Publishes this node's member record: immediately if its state changes, and once per tick if only its LSNs change.
+/// </summary>
 internal static partial class MemberRecordDuty
 {
     private static readonly TimeSpan MissingAgain = TimeSpan.FromSeconds(1);
@@ -24,8 +26,8 @@ internal static partial class MemberRecordDuty
             || IsOverwritten(own)
             || (v.HasLease() && v.State.Leadership.LeaseId != 0 && own.LeaseId != v.State.Leadership.LeaseId);
 
-        // The store's client knows best which lease the record is to hang on. Where its view and ours differ for a while (the key is
-        // about to move to a new lease), asking it again at once would bring the same answer at once, for ever.
+        // The DCS client decides which lease the record is attached to, and may briefly disagree with the loop while
+        // the key moves to a new lease. Limit the rewrites, or they would repeat without pause.
         missing &= v.State.UpkeepDone.MemberWrittenAt is not { } at || v.At >= at + MissingAgain;
         if (json == v.State.UpkeepDone.MemberWritten && !missing)
         {
@@ -68,10 +70,12 @@ internal static partial class MemberRecordDuty
         return MemberRecordWriter.Write(IsMeasured(v, state) && v.Sql() is { } sql ? Measured(fields, sql) : fields);
     }
 
-    /// <summary>Positions alone are published at each tick, and the first time.</summary>
+    /// <summary>Whether periodic work is due: at each tick, or if it has never run.</summary>
     public static bool IsTime(NodeView v, Instant? last) => v.IsTick || last is null;
 
-    /// <summary>An agent writes only readable records, and always with a lease.</summary>
+    /// <summary>
+    /// Whether something else wrote the key. An agent writes only readable records, and always with a lease.
+    /// </summary>
     private static bool IsOverwritten(Member own) =>
         own.IsUnreadable || (own.LeaseId == 0 && own.KeyVersion != DcsVersion.Absent);
 
@@ -92,7 +96,7 @@ internal static partial class MemberRecordDuty
             Timeline = sql.Timeline,
         };
 
-    // Positions change with every write of every client; what else changes is news.
+    // LSNs change with every commit, so they do not justify an immediate write.
     private static bool IsNews(string? before, string json) =>
         before is null || Positions().Replace(before, "") != Positions().Replace(json, "");
 

@@ -6,13 +6,13 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>What a member publishes about itself. A field that is null, empty or unknown is left out.</summary>
+/// <summary>The fields of this node's member record. A field that is null, empty or unknown is omitted.</summary>
 public sealed record MemberRecordFields
 {
-    /// <summary><c>postgres://host:port/database</c>, without credentials.</summary>
+    /// <summary>The PostgreSQL URL, <c>postgres://host:port/database</c>, without credentials.</summary>
     public required string ConnUrl { get; init; }
 
-    /// <summary><c>http://host:port/patroni</c>.</summary>
+    /// <summary>The REST API URL, <c>http://host:port/patroni</c>.</summary>
     public required string ApiUrl { get; init; }
     public required PostgresState State { get; init; }
     public required PostgresRole Role { get; init; }
@@ -20,14 +20,17 @@ public sealed record MemberRecordFields
     /// <summary>Null unless <c>postgresql.proxy_address</c> is set.</summary>
     public string? ProxyUrl { get; init; }
 
-    /// <summary>This node believes it is leader and its checkpoint after promotion is not confirmed; written as <c>false</c>.</summary>
+    /// <summary>
+    /// Whether this node is the leader and has not completed its first checkpoint. Published as
+    /// <c>checkpoint_after_promote: false</c>.
+    /// </summary>
     public bool CheckpointAfterPromoteMissing { get; init; }
 
     /// <summary>The effective tags, a JSON object; <c>{}</c> for none.</summary>
     public string TagsJson { get; init; } = "{}";
     public ImmutableArray<PendingParameter> PendingRestart { get; init; } = [];
 
-    /// <summary>Primary: flush position. Standby: the furthest of received and replayed.</summary>
+    /// <summary>The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.</summary>
     public Lsn XlogLocation { get; init; }
     public Lsn ReplayLsn { get; init; }
     public Lsn ReceiveLsn { get; init; }
@@ -38,16 +41,16 @@ public sealed record MemberRecordFields
     public Node.ScheduledRestart? ScheduledRestart { get; init; }
     public bool Pause { get; init; }
 
-    /// <summary>The <c>ttl</c> that this member uses while times below the peers' minimums are in force; else null.</summary>
+    /// <summary>The <c>ttl</c> if this member uses timing settings below Patroni's minimums; otherwise null.</summary>
     public TimeSpan? ShortTtl { get; init; }
 
     /// <summary>The logical slots of which this replica has a usable copy.</summary>
     public ImmutableArray<string> UsableLogicalSlots { get; init; } = [];
 
-    /// <summary>How much of a copy is there while it is made; null: none is.</summary>
+    /// <summary>The size of the data directory during replica creation; otherwise null.</summary>
     public ByteCount? Copied { get; init; }
 
-    /// <summary>What this member cannot mend by itself, or has failed to so far, as a sentence; null: nothing.</summary>
+    /// <summary>A problem that may need an operator's attention; null if there is none.</summary>
     public string? Trouble { get; init; }
 
     /// <inheritdoc cref="HaSettings.InvalidSettings"/>
@@ -60,8 +63,8 @@ public sealed record MemberRecordFields
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
-    /// On the leader, how many other members report a rollback of the DCS. Publishing it rewrites the leader's record,
-    /// which shows those members that the leader is alive and not restored from the snapshot.
+    /// On the leader, the number of other members that report a DCS rollback. Publishing it rewrites the leader's
+    /// record, which proves to those members that the leader is alive and was not just restored from a DCS backup.
     /// </summary>
     public int RollbackReports { get; init; }
 
@@ -69,10 +72,10 @@ public sealed record MemberRecordFields
     public bool IsDataUnverified { get; init; }
 }
 
-/// <summary>The value of <c>members/&lt;name&gt;</c>.</summary>
+/// <summary>Serializes the value of a member key.</summary>
 public static class MemberRecordWriter
 {
-    /// <summary>The feature of a member that can keep times below the peers' minimums.</summary>
+    /// <summary>The feature flag of a member that supports timing settings below Patroni's minimums.</summary>
     public const string ShortTimesFeature = "short-ttl";
 
     /// <summary>Keeps the record small: it is rewritten in every cycle.</summary>
@@ -120,7 +123,7 @@ public static class MemberRecordWriter
             record["pause"] = true;
         }
 
-        // Peers ignore what they do not know; our own tools show it.
+        // Patroni ignores unknown fields. haagentctl shows them.
         record["haagent"] = About(fields);
         return JsonText.Compact(record);
     }

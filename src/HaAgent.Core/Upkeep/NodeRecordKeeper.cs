@@ -1,23 +1,16 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
 /// <summary>
-/// Saves the <see cref="NodeRecord"/>, and logs when the DCS or the data directory is found to have gone back. It works
-/// beside the other upkeep, so that a slow disk cannot delay the member's session.
+/// Saves the <see cref="NodeRecord"/>, and logs rollbacks of the DCS or the data directory. It runs independently of
+/// the other housekeeping tasks, so that a slow disk cannot delay the renewal of the member's session.
 /// </summary>
-internal sealed partial class NodeRecordKeeper(
-    INodeRecordFile file,
-    LiveNode node,
-    Background background,
-    TimeProvider clock,
-    ILogger logger
-)
+internal sealed partial class NodeRecordKeeper(INodeRecordFile file, LoopServices loop)
 {
     private static readonly TimeSpan FinalSaveTimeout = TimeSpan.FromSeconds(1);
 
@@ -34,11 +27,11 @@ internal sealed partial class NodeRecordKeeper(
         if (file.Read() is { } record)
         {
             _saved = record;
-            node.Apply(new RecordLoaded(record));
+            loop.Node.Apply(new RecordLoaded(record));
         }
     }
 
-    /// <summary>Call with each new view.</summary>
+    /// <summary>Saves the record if it has changed. Called with each new view.</summary>
     public void Follow(NodeView v)
     {
         LogChanges(v);
@@ -46,17 +39,17 @@ internal sealed partial class NodeRecordKeeper(
         if (record != _saved && _saving.IsCompleted && (v.At >= _nextSave || IsUrgent(v, record)))
         {
             _nextSave = v.At + (v.Settings.LoopWait / 2);
-            background.Run(_saving = SaveAsync(record));
+            loop.Background.Run(_saving = SaveAsync(record));
         }
     }
 
     /// <summary>Saves the last changes before the agent exits.</summary>
     public async Task FlushAsync()
     {
-        var timeout = Task.Delay(FinalSaveTimeout, clock);
-        if (await Task.WhenAny(_saving, timeout) != timeout && node.State.Data.Record != _saved)
+        var timeout = Task.Delay(FinalSaveTimeout, loop.Clock);
+        if (await Task.WhenAny(_saving, timeout) != timeout && loop.Node.State.Data.Record != _saved)
         {
-            await Task.WhenAny(SaveAsync(node.State.Data.Record), timeout);
+            await Task.WhenAny(SaveAsync(loop.Node.State.Data.Record), timeout);
         }
     }
 
@@ -67,7 +60,7 @@ internal sealed partial class NodeRecordKeeper(
 
     private async Task SaveAsync(NodeRecord record)
     {
-        var result = await background.Faults.EvaluateAsync(
+        var result = await loop.Faults.EvaluateAsync(
             "the node record",
             () => file.SaveAsync(record, CancellationToken.None),
             StepResult.InternalError
@@ -78,7 +71,7 @@ internal sealed partial class NodeRecordKeeper(
         }
         else if (result.Detail != _lastError)
         {
-            NotSaved(logger, result.Detail);
+            NotSaved(loop.Logger, result.Detail);
         }
 
         _lastError = result.Detail;
@@ -89,21 +82,21 @@ internal sealed partial class NodeRecordKeeper(
         var (rollback, data) = (v.State.Store.Rollback, v.State.Data);
         if (rollback is not null && _rollback is null)
         {
-            DcsWentBack(logger, rollback.Evidence);
+            DcsWentBack(loop.Logger, rollback.Evidence);
         }
         else if (rollback is null && _rollback is not null && v.Cluster is { Leader.Name: var leader })
         {
-            DcsRepaired(logger, leader);
+            DcsRepaired(loop.Logger, leader);
         }
 
         if (data.BehindAt is { } end && !_wasBehind)
         {
-            DataWentBack(logger, end.Lsn, end.Timeline, data.Record.Reached.Lsn, data.Record.Reached.Timeline);
+            DataWentBack(loop.Logger, end.Lsn, end.Timeline, data.Record.Reached.Lsn, data.Record.Reached.Timeline);
         }
 
         if (data.Record.HasNewerHistory && !_hadNewerHistory)
         {
-            NewerHistory(logger);
+            NewerHistory(loop.Logger);
         }
 
         (_rollback, _wasBehind, _hadNewerHistory) = (rollback, data.BehindAt is not null, data.Record.HasNewerHistory);

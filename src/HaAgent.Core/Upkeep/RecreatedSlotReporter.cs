@@ -16,18 +16,20 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
     private ImmutableArray<RecreatedSlot> _logged = [];
     private Instant _nextReminder;
 
-    /// <summary>
-    /// The slots that are about to be created although they existed before, and are not yet recorded.
-    /// </summary>
-    /// <remarks><c>/status</c> keeps the position of a lost slot: see <see cref="SlotPositions.ToPublish"/>.</remarks>
+    /// <summary>Returns the slots that are about to be recreated and are not yet recorded as lost.</summary>
+    /// <remarks>
+    /// A slot existed before if <c>/status</c> has its position; see <see cref="SlotPositions.ToPublish"/>.
+    /// </remarks>
     public static IEnumerable<string> Unrecorded(ClusterState cluster, IEnumerable<SlotChange> changes) =>
         changes
             .OfType<SlotChange.CreateLogical>()
             .Select(change => change.Name)
             .Where(name => cluster.Status.Slots.ContainsKey(name) && !cluster.RecreatedSlots.Contains(name));
 
-    /// <summary>Call this before the changes are made, so that a crash in between cannot hide a loss.</summary>
-    /// <returns>False if the DCS did not confirm the record. The slots must not be created then.</returns>
+    /// <summary>
+    /// Records the lost slots. Call this before applying the changes, so that a crash in between cannot hide a loss.
+    /// </summary>
+    /// <returns>False if the DCS did not confirm the write. The slots must not be created in that case.</returns>
     public async Task<bool> RecordAsync(NodeView v, ImmutableArray<SlotChange> changes)
     {
         if (v.Cluster is not { } cluster || !Unrecorded(cluster, changes).Any())
@@ -47,7 +49,9 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
         return outcome == WriteOutcome.Written;
     }
 
-    /// <summary>Every member logs the losses, because the leader may be a Patroni.</summary>
+    /// <summary>
+    /// Logs the unacknowledged losses periodically. Every member does this, because the leader may run Patroni.
+    /// </summary>
     public void Remind(NodeView v)
     {
         if (

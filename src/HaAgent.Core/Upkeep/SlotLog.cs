@@ -3,21 +3,21 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Log lines about the replication slots that an operator has asked for.</summary>
+/// <summary>Log messages about permanent replication slots.</summary>
 internal static partial class SlotLog
 {
-    /// <summary>Once, however long it stays so.</summary>
     [LoggerMessage(
         EventId = 2090,
         Level = LogLevel.Warning,
-        Message = "Logical replication slots are not as slots asks for, and are tried again: {Detail}"
+        Message = "The logical replication slots do not match the slots setting; will retry: {Detail}"
     )]
     public static partial void NotAsWanted(ILogger logger, string detail);
 
     [LoggerMessage(
         EventId = 2091,
         Level = LogLevel.Warning,
-        Message = "The logical replication slot {Slot} was lost and is made anew. Its subscriber has missed changes: copy its tables again"
+        Message = "The logical replication slot {Slot} was lost and has been recreated. "
+            + "Its subscriber has missed changes and must resynchronize its tables"
     )]
     public static partial void MadeAnew(ILogger logger, string slot);
 
@@ -40,7 +40,8 @@ internal static partial class SlotLog
     [LoggerMessage(
         EventId = 2095,
         Level = LogLevel.Warning,
-        Message = "The replication slot {Slot} keeps {Kept} MB of WAL for its reader, and {Free} MB are free on that disk. When it is full PostgreSQL ends. Let the reader go on, or drop the slot"
+        Message = "The replication slot {Slot} retains {Kept} MB of WAL, and only {Free} MB are free on that disk. "
+            + "PostgreSQL will stop if the disk fills up. Let the slot's consumer catch up, or drop the slot"
     )]
     public static partial void KeepsMuch(ILogger logger, string slot, long kept, long free);
 
@@ -61,7 +62,8 @@ internal static partial class SlotLog
     [LoggerMessage(
         EventId = 2092,
         Level = LogLevel.Error,
-        Message = "Permanent logical replication slots are named like the slots of members, and are not made: {Slots}. Choose other names under slots"
+        Message = "Cannot create permanent logical slots whose names conflict with member slots: {Slots}. "
+            + "Rename them in the slots setting"
     )]
     public static partial void NameIsTaken(ILogger logger, string slots);
 }

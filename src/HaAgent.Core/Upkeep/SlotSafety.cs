@@ -2,22 +2,31 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Could a subscriber go on from this replica's copies of logical slots, if it were promoted now?</summary>
+/// <summary>
+/// Determines whether a subscriber could continue from this replica's copies of logical slots after a promotion.
+/// </summary>
 /// <remarks>
-/// Decoding needs system tables as they were at the slot's position. VACUUM on the primary removes old rows of them, and replicas follow. The primary keeps them for its own
-/// slot, and, once <c>hot_standby_feedback</c> has told it so, for this server. In between some may have gone that the copy needs. So a copy is safe when the primary's
-/// promise to this server is no newer than the copy, and was given while the primary still had all that its own slot needed.
+/// Logical decoding needs the system catalog rows as of the slot's position. VACUUM on the primary removes old rows,
+/// and replicas replay the removal. The primary keeps rows for its own slots, and for this replica once
+/// <c>hot_standby_feedback</c> has reported a <c>catalog_xmin</c>. Rows that a copy needs may be removed before that. A
+/// copy is therefore safe when the <c>catalog_xmin</c> that the primary holds for this replica is no newer than the
+/// copy's, and no older than what the primary's own slots needed at the first comparison.
 /// </remarks>
 internal sealed class SlotSafety
 {
-    /// <summary>Slots that are not known to be safe, with what the primary's own slot needed when it was first asked; null: it was not.</summary>
+    /// <summary>
+    /// The unverified copies, each with the oldest <c>catalog_xmin</c> of the primary's slots at the first comparison;
+    /// null before that.
+    /// </summary>
     private readonly SortedDictionary<string, uint?> _open = new(StringComparer.Ordinal);
     private readonly HashSet<string> _known = [];
 
-    /// <summary>Open copies whose catalog rows the primary's own slot still protected at the last comparison.</summary>
+    /// <summary>
+    /// The unverified copies whose catalog rows the primary's own slot still protected at the last comparison.
+    /// </summary>
     private readonly HashSet<string> _protected = [];
 
-    /// <summary>The postmaster whose copies these are.</summary>
+    /// <summary>The postmaster that the results apply to.</summary>
     public int Pid { get; private set; }
 
     public bool IsOpen => _open.Count > 0;
@@ -28,8 +37,8 @@ internal sealed class SlotSafety
 
     public bool IsUnverified(string name) => _open.ContainsKey(name);
 
-    /// <param name="pid">After a start everything is open again.</param>
-    /// <param name="copies">Those that this server has.</param>
+    /// <summary>Updates the set of local copies. New copies start as unverified.</summary>
+    /// <param name="pid">The postmaster. After a restart, all copies are unverified again.</param>
     public void Looked(int pid, IEnumerable<SlotReading> copies)
     {
         if (pid != Pid)
@@ -53,9 +62,10 @@ internal sealed class SlotSafety
         }
     }
 
+    /// <summary>Compares the local copies with the primary's slots.</summary>
     /// <param name="there">The slots of the primary.</param>
     /// <param name="copies">The local copies that have all their WAL. No other copy can be safe.</param>
-    /// <returns>Those that are safe from now on.</returns>
+    /// <returns>The names of the copies that have just been verified.</returns>
     public IEnumerable<string> Compared(LeaderSlots there, IEnumerable<SlotReading> copies)
     {
         foreach (var slot in there.Slots.Where(slot => _open.ContainsKey(slot.Name)))
@@ -76,7 +86,7 @@ internal sealed class SlotSafety
                 continue;
             }
 
-            // VACUUM and hot_standby_feedback both go by the oldest of all slots.
+            // VACUUM and hot_standby_feedback both use the oldest catalog_xmin of all slots.
             var needed = _open[slot.Name] ??= there.Slots.Select(any => any.CatalogXmin).Aggregate(Older);
             if (IsUpTo(needed, promised) && IsUpTo(promised, here))
             {
@@ -86,7 +96,8 @@ internal sealed class SlotSafety
         }
     }
 
-    /// <returns>The names of those that were not known to be safe when this server became primary; empty: none, or it was told before.</returns>
+    /// <summary>Resets the state after a promotion.</summary>
+    /// <returns>The comma-separated names of the copies that were still unverified; empty on later calls.</returns>
     public string Promoted()
     {
         var names = string.Join(", ", _open.Keys);
@@ -98,6 +109,6 @@ internal sealed class SlotSafety
 
     private static uint Older(uint a, uint b) => IsUpTo(a, b) ? a : b;
 
-    /// <summary>Numbers of transactions begin anew after the last one.</summary>
+    /// <summary>Compares transaction IDs, allowing for wraparound.</summary>
     private static bool IsUpTo(uint a, uint b) => (int)(a - b) <= 0;
 }

@@ -1,15 +1,13 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Warns of a slot that keeps so much WAL for its reader that the disk may get full. PostgreSQL would end then.</summary>
-internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Background background, ILogger logger)
+/// <summary>Warns if a slot retains so much WAL that the disk may fill up, which would stop PostgreSQL.</summary>
+internal sealed class SlotSpace(IPostgresServer postgres, LoopServices loop)
 {
-    /// <summary>One WAL file of the usual size. A slot that keeps less is not the reason why a disk is full.</summary>
+    /// <summary>The default size of a WAL segment. A slot that retains less is not the cause of a full disk.</summary>
     private const ulong Harmless = 16 << 20;
 
     private const string Activity = "the check of free disk space";
@@ -28,7 +26,7 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
         {
             _isAsking = true;
             var kept = sql.Position.Value - worst.Restart.Value;
-            background.RunContained(Activity, () => CompareAsync(worst.Name, kept));
+            loop.Background.RunContained(Activity, () => CompareAsync(worst.Name, kept));
         }
         else
         {
@@ -36,13 +34,13 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
         }
     }
 
-    /// <summary>The slot that keeps the most; null: none keeps any.</summary>
+    /// <summary>Returns the slot that retains the most WAL; null if no slot retains any.</summary>
     public static SlotReading? Worst(SqlReading.Answered sql) =>
         sql.Slots.Where(slot => slot.Restart.IsKnown && slot.Restart < sql.Position).MinBy(slot => slot.Restart.Value);
 
     private async Task CompareAsync(string slot, ulong kept)
     {
-        var free = await background.Faults.EvaluateAsync(
+        var free = await loop.Faults.EvaluateAsync(
             Activity,
             () => postgres.RoomForWalAsync(CancellationToken.None),
             fallback: null
@@ -53,12 +51,13 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
             return;
         }
 
-        var limit = slot == node.State.UpkeepDone.SlotThatFillsDisk ? bytes / 2 : bytes; // so the trouble does not come and go near the limit
+        // Use a lower limit for a slot that is already reported, so that the report does not flap.
+        var limit = slot == loop.Node.State.UpkeepDone.SlotThatFillsDisk ? bytes / 2 : bytes;
         Report(kept > Math.Max((ulong)limit, Harmless) ? slot : null);
         if (_warning.IsDue(slot, kept, (ulong)bytes))
         {
             SlotLog.KeepsMuch(
-                logger,
+                loop.Logger,
                 slot,
                 (long)kept / ByteCount.FromMebibytes(1).Value,
                 bytes / ByteCount.FromMebibytes(1).Value
@@ -68,26 +67,30 @@ internal sealed class SlotSpace(IPostgresServer postgres, LiveNode node, Backgro
 
     private void Report(string? tooLarge)
     {
-        if (tooLarge != node.State.UpkeepDone.SlotThatFillsDisk)
+        if (tooLarge != loop.Node.State.UpkeepDone.SlotThatFillsDisk)
         {
-            node.Report(new SlotsMeasured(tooLarge));
+            loop.Node.Report(new SlotsMeasured(tooLarge));
         }
     }
 }
 
-/// <summary>When is an operator to hear of a slot? In time: when it keeps more than there is room for yet. Then each time when that has doubled.</summary>
+/// <summary>
+/// Decides when to warn about a slot: first when it retains more WAL than there is free space, and then each time the
+/// amount doubles.
+/// </summary>
 internal sealed class SpaceWarning
 {
     private string _slot = "";
     private ulong _kept;
 
-    /// <param name="kept">Bytes of WAL that the slot keeps.</param>
-    /// <param name="free">Bytes that are free on that disk.</param>
+    /// <summary>Whether to log a warning now.</summary>
+    /// <param name="kept">The bytes of WAL that the slot retains.</param>
+    /// <param name="free">The free bytes on that disk.</param>
     public bool IsDue(string slot, ulong kept, ulong free)
     {
         if (slot != _slot || kept < _kept / 2)
         {
-            (_slot, _kept) = (slot, 0); // another one, or its reader has come back meanwhile
+            (_slot, _kept) = (slot, 0); // a different slot, or its consumer has caught up
         }
 
         if (kept <= free || kept < _kept * 2)

@@ -7,13 +7,18 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Makes the physical slots that are wanted here, moves those that nobody else moves, and drops what nobody wants.</summary>
+/// <summary>
+/// Creates the physical slots that this server needs, advances those whose consumers stream from other servers, and
+/// drops obsolete slots.
+/// </summary>
 /// <remarks>
-/// A slot that nobody uses keeps WAL, and old row versions too, until somebody moves it or drops it. What is done to logical slots may take long:
-/// <see cref="LogicalSlotKeeper"/> does that.
+/// An inactive slot retains WAL and old row versions until it is advanced or dropped. <see cref="LogicalSlotKeeper"/>
+/// creates and advances logical slots, because that can take long.
 /// </remarks>
 internal static class SlotsDuty
 {
+    private static readonly TimeSpan MinChangeInterval = TimeSpan.FromSeconds(1);
+
     public static Duty? Due(NodeView v)
     {
         if (!MayChange(v) || v.Sql() is not { } sql)
@@ -21,12 +26,9 @@ internal static class SlotsDuty
             return null;
         }
 
-        // On a primary at once when a member comes or goes; the rest once a cycle.
+        // A primary creates the slot for a new member right away. Other changes wait for the next tick.
         var isTime = MemberRecordDuty.IsTime(v, v.State.UpkeepDone.SlotsChangedAt);
-        if (
-            !isTime
-            && (sql.InRecovery || v.At < (v.State.UpkeepDone.SlotsChangedAt ?? default) + TimeSpan.FromSeconds(1))
-        )
+        if (!isTime && (sql.InRecovery || v.At < (v.State.UpkeepDone.SlotsChangedAt ?? default) + MinChangeInterval))
         {
             return null;
         }
@@ -40,13 +42,13 @@ internal static class SlotsDuty
             : null;
     }
 
-    /// <summary>Nothing is under way that the server is needed for.</summary>
+    /// <summary>Whether slots are enabled and no job, fence or switchover is using the server.</summary>
     public static bool MayChange(NodeView v) =>
         v.Settings.UseSlots && v.Job is null && !v.State.Server.IsBeingFenced && v.State.Operation is not Switchover;
 
     /// <summary>
-    /// The leader's list of names whose slot is kept although the member may be gone: seen in the last <c>member_slots_ttl</c>. The others
-    /// read it in <c>/status</c>, and take it over from there when they lead.
+    /// On the leader, returns the member slots to retain: those of members seen within <c>member_slots_ttl</c>, with
+    /// the time last seen. The list is published in <c>/status</c>, where the next leader picks it up.
     /// </summary>
     public static ImmutableSortedDictionary<string, Instant> Retained(NodeView v)
     {
@@ -66,33 +68,28 @@ internal static class SlotsDuty
             retained = retained.SetItems(cluster.Status.RetainSlots.Select(name => KeyValuePair.Create(name, v.At)));
         }
 
-        // A key that was never readable may belong to no server, and its slot would then keep WAL for ever.
+        // A key that was never readable may belong to no server, and its slot would retain WAL forever.
         var members = cluster.Members.Where(member => member is not { IsUnreadable: true, ConnUrl: null });
         var present = members
             .Where(member => !member.Tags.NoStream)
             .Select(member => member.Name.SlotName())
-            .Except(v.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name)); // they stay by themselves
+            // permanent slots are kept anyway
+            .Except(v.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name));
         retained = retained.SetItems(present.Select(name => KeyValuePair.Create(name, v.At)));
         return retained.RemoveRange(
             retained.Where(entry => entry.Value + v.Settings.MemberSlotsTtl <= v.At).Select(entry => entry.Key)
         );
     }
 
-    /// <summary>What brings the slots of the local server in line; one that is to be made anew is dropped first.</summary>
+    /// <summary>
+    /// Returns the slot changes for the local server. A slot that must be recreated is dropped first.
+    /// </summary>
     public static ImmutableArray<SlotChange> Changes(NodeView v, SqlReading.Answered sql, ClusterState cluster)
     {
         var wanted = WantedSlots.Physical(v, sql, cluster);
         var absent = WantedSlots.Absent(v, sql, cluster);
         var present = sql.Slots.Where(slot => slot.IsPhysical).ToDictionary(slot => slot.Name);
-        var dropped = present.Values.Where(slot =>
-            !slot.Active
-            && slot.Name != v.Self.SlotName()
-            && (
-                wanted.TryGetValue(slot.Name, out var user)
-                    ? KeepsForNobody(v, sql, user, slot) || (slot.IsLost && MayDrop(v, cluster, slot))
-                    : (slot.IsLost || !absent.Contains(slot.Name)) && MayDrop(v, cluster, slot)
-            )
-        );
+        var dropped = present.Values.Where(slot => !slot.Active && slot.Name != v.Self.SlotName() && IsObsolete(slot));
         var changes = ImmutableArray.CreateBuilder<SlotChange>();
         changes.AddRange(
             sql.Slots.Where(slot => IsUselessLogical(v, sql, cluster, slot))
@@ -104,8 +101,8 @@ internal static class SlotsDuty
             present.Remove(slot.Name);
         }
 
-        // Whoever leads next is to have the slots of absent members too. The primary does not make them again: an operator who has dropped
-        // one there needs the disk.
+        // Replicas also keep slots for absent members, in case they are promoted. The primary does not recreate such
+        // slots, because an operator may have dropped one to free disk space.
         var missing = sql.InRecovery ? wanted.Keys.Union(absent) : wanted.Keys;
         changes.AddRange(
             missing.Where(name => !present.ContainsKey(name)).Select(name => new SlotChange.CreatePhysical(name))
@@ -124,9 +121,22 @@ internal static class SlotsDuty
         }
 
         return changes.ToImmutable();
+
+        bool IsObsolete(SlotReading slot)
+        {
+            if (wanted.TryGetValue(slot.Name, out var consumer))
+            {
+                return KeepsForNobody(v, sql, consumer, slot) || (slot.IsLost && MayDrop(v, cluster, slot));
+            }
+
+            return (slot.IsLost || !absent.Contains(slot.Name)) && MayDrop(v, cluster, slot);
+        }
     }
 
-    /// <summary>Nobody can tell who comes or goes. In failsafe mode the members tell each other how far they are: else each outage would fill their disks.</summary>
+    /// <summary>
+    /// During a DCS outage the membership is unknown, so slots are only advanced. In failsafe mode the members exchange
+    /// their positions for this purpose; otherwise a long outage would fill their disks.
+    /// </summary>
     private static ImmutableArray<SlotChange> WithoutStore(NodeView v, SqlReading.Answered sql)
     {
         if (v.State.Failsafe.Passed.IsEmpty || v.State.Store.LastLed is not { } last)
@@ -148,26 +158,29 @@ internal static class SlotsDuty
     }
 
     /// <summary>
-    /// Its user streamed from here and does so no more. What the slot still holds back would stay for ever: with
-    /// <c>hot_standby_feedback</c>, row versions that no VACUUM of the whole cluster may remove.
+    /// Whether the slot's consumer has moved to another server and left the slot in a state that advancing cannot fix.
+    /// With <c>hot_standby_feedback</c>, a leftover <c>xmin</c> would block VACUUM in the whole cluster forever.
     /// </summary>
     private static bool KeepsForNobody(NodeView v, SqlReading.Answered sql, WantedSlot user, SlotReading slot) =>
         !user.IsUsedHere && (slot.HasXmin ? v.LeaderIsAnother() || !sql.InRecovery : !slot.Restart.IsKnown);
 
-    /// <summary>
-    /// A logical slot that is not as <c>slots</c> describes it, or that no subscriber can use any more. Where the operator lists no logical slots, they are
-    /// his own affair.
-    /// </summary>
-    private static bool IsUselessLogical(NodeView v, SqlReading.Answered sql, ClusterState cluster, SlotReading slot) =>
-        !slot.IsPhysical
-        && !slot.Active
-        && MayDrop(v, cluster, slot)
-        && (
-            slot.IsFailover
-                ? slot.BlocksSynchronization && v.LeaderIsAnother()
-                : v.Settings.PermanentSlots.Any(wanted => !wanted.IsPhysical)
-                    && (slot.IsLost || !WantedSlots.Logical(v, sql, cluster).Any(slot.Is))
-        );
+    /// <summary>Whether a logical slot is invalidated, differs from its configuration, or blocks slot synchronization.</summary>
+    private static bool IsUselessLogical(NodeView v, SqlReading.Answered sql, ClusterState cluster, SlotReading slot)
+    {
+        if (slot.IsPhysical || slot.Active || !MayDrop(v, cluster, slot))
+        {
+            return false;
+        }
+
+        if (slot.IsFailover)
+        {
+            return slot.BlocksSynchronization && v.LeaderIsAnother();
+        }
+
+        // If no logical slot is configured, the operator manages logical slots by hand.
+        var managesLogicalSlots = v.Settings.PermanentSlots.Any(wanted => !wanted.IsPhysical);
+        return managesLogicalSlots && (slot.IsLost || !WantedSlots.Logical(v, sql, cluster).Any(slot.Is));
+    }
 
     private static bool MayDrop(NodeView v, ClusterState cluster, SlotReading slot) =>
         !v.Paused() && cluster.Leader is not null && !v.Settings.KeptSlots.Any(slot.Fits);

@@ -7,17 +7,18 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>The leader's word on positions, once a cycle and only when it changed.</summary>
+/// <summary>
+/// Publishes the leader's WAL and slot positions in <c>/status</c>, once per tick if they have changed.
+/// </summary>
 internal static class StatusRecordDuty
 {
     public static Duty? Due(NodeView v)
     {
+        var isIdleLeader = v.HasLease() && v.HasKey() && v.Job is null;
         if (
-            !v.HasLease()
-            || !v.HasKey()
+            !isIdleLeader
             || v.Sql() is not { Position.IsKnown: true } sql
             || (sql.InRecovery && !v.LeadsStandbyCluster())
-            || v.Job is not null
         )
         {
             return null;
@@ -29,7 +30,7 @@ internal static class StatusRecordDuty
         }
 
         // A lower position on the same timeline would erase the evidence that this primary has lost WAL.
-        var cluster = v.Cluster!; // HasKey implies an answer
+        var cluster = v.Cluster!; // a leader key implies a snapshot
         var timeline = sql.InRecovery ? Timeline.Unknown : sql.Timeline;
         var isSameTimeline = timeline.IsKnown && cluster.Status.Timeline == timeline;
         if (isSameTimeline && cluster.Status.Flushed.GetValueOrDefault(v.Self.Value) > sql.Position)
@@ -43,7 +44,9 @@ internal static class StatusRecordDuty
         return json == cluster.Status.Raw ? null : new Duty.WriteStatus(json);
     }
 
-    /// <summary>The highest position that each member has flushed. An entry outlasts the member's connection.</summary>
+    /// <summary>
+    /// Returns the highest LSN that each member has flushed. An entry remains after the member disconnects.
+    /// </summary>
     private static Dictionary<string, Lsn> Flushed(
         NodeView v,
         SqlReading.Answered sql,

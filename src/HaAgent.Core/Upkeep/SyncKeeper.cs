@@ -3,33 +3,25 @@ using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>
-/// Carries out the plan of synchronous replication, one step at a time. Beside the other upkeep, for a disk that hangs there must not keep clients waiting
-/// that have lost a standby.
-/// </summary>
-internal sealed class SyncKeeper(
-    IDcs dcs,
-    IPostgresServer postgres,
-    LiveNode node,
-    Background background,
-    TimeProvider clock,
-    ILogger logger
-)
+/// <summary>Executes the synchronous replication plan, one step at a time.</summary>
+/// <remarks>
+/// It runs independently of the other housekeeping tasks. Commits may be waiting for a failed standby to be replaced,
+/// and a task that hangs must not delay that.
+/// </remarks>
+internal sealed class SyncKeeper(IDcs dcs, IPostgresServer postgres, LoopServices loop)
 {
-    /// <summary>What refuses a step is not helped by a storm.</summary>
+    /// <summary>The backoff after a failed step.</summary>
     private static readonly TimeSpan FailurePause = TimeSpan.FromMilliseconds(500);
 
     private const string Activity = "a change of the synchronous standbys";
 
-    private readonly SyncWarnings _warnings = new(logger);
+    private readonly SyncWarnings _warnings = new(loop.Logger);
     private string? _complaint;
     private WriteOutcome _lastWrite;
 
@@ -38,28 +30,35 @@ internal sealed class SyncKeeper(
         _warnings.Look(v);
         if (_warnings.Shortfall != v.State.UpkeepDone.StandbyShortfall)
         {
-            node.Apply(new StandbysCounted(_warnings.Shortfall));
+            loop.Node.Apply(new StandbysCounted(_warnings.Shortfall));
         }
 
         if (SyncView.Next(v) is { } change)
         {
             _warnings.Expect(v, change);
-            node.Apply(
-                change is SyncView.Change.OfNames { Text: var names }
-                    ? new SyncStepBegan(Overwrites: null, v.Sql() is { InRecovery: false } ? names : null)
-                    : new SyncStepBegan(v.Cluster?.Sync.Version)
-            );
-            background.Run(CarryOutAsync(v, change));
+            loop.Node.Apply(CreateStartEvent(v, change));
+            loop.Background.Run(CarryOutAsync(v, change));
         }
+    }
+
+    private static SyncStepBegan CreateStartEvent(NodeView v, SyncView.Change change)
+    {
+        if (change is not SyncView.Change.OfNames names)
+        {
+            return new SyncStepBegan(v.Cluster?.Sync.Version);
+        }
+
+        var isPrimary = v.Sql() is { InRecovery: false };
+        return new SyncStepBegan(Overwrites: null, isPrimary ? names.Text : null);
     }
 
     private async Task CarryOutAsync(NodeView v, SyncView.Change change)
     {
-        var isWritten = await background.Faults.EvaluateAsync(Activity, () => ApplyAsync(v, change), fallback: false);
-        await background.Faults.BackOffAsync(Activity);
+        var isWritten = await loop.Faults.EvaluateAsync(Activity, () => ApplyAsync(v, change), fallback: false);
+        await loop.Faults.BackOffAsync(Activity);
 
-        // In this order: only a probe that began after the step shows what is next.
-        node.Report(new SyncStepEnded(isWritten, Instant.Now(clock)));
+        // Report first, because the next step is planned only from a probe that began after this step ended.
+        loop.Node.Report(new SyncStepEnded(isWritten, Instant.Now(loop.Clock)));
         postgres.ProbeSoon();
     }
 
@@ -74,7 +73,7 @@ internal sealed class SyncKeeper(
                 isWritten = await WriteAsync(v, SyncRecordWriter.Write(v.Self, sync.Quorum, sync.Standbys), sync.Over);
                 break;
             case SyncView.Change.NoSync none:
-                SyncLog.Disabled(logger);
+                SyncLog.Disabled(loop.Logger);
                 isWritten = await WriteAsync(v, value: null, none.Over);
                 break;
             case SyncView.Change.OfNames names:
@@ -83,10 +82,10 @@ internal sealed class SyncKeeper(
                 {
                     if (set.Detail != _complaint)
                     {
-                        SyncLog.NamesNotSet(logger, set.Detail);
+                        SyncLog.NamesNotSet(loop.Logger, set.Detail);
                     }
 
-                    await Task.Delay(FailurePause, clock);
+                    await Task.Delay(FailurePause, loop.Clock);
                 }
 
                 _complaint = set.Done ? null : set.Detail;
@@ -101,34 +100,36 @@ internal sealed class SyncKeeper(
         var standbys = string.Join(',', sync.Standbys);
         if (v.Cluster is { Sync.IsActive: false })
         {
-            SyncLog.Enabled(logger);
+            SyncLog.Enabled(loop.Logger);
         }
         else if (v.Settings.Sync.Mode == SyncMode.Quorum)
         {
-            SyncLog.Assigned(logger, v.Self, sync.Quorum, standbys);
+            SyncLog.Assigned(loop.Logger, v.Self, sync.Quorum, standbys);
         }
         else
         {
-            SyncLog.StatusAssigned(logger, standbys);
+            SyncLog.StatusAssigned(loop.Logger, standbys);
         }
     }
 
-    /// <returns>It was written: the picture will show it.</returns>
+    /// <summary>Writes or deletes <c>/sync</c>.</summary>
+    /// <returns>Whether the DCS confirmed the write.</returns>
     /// <remarks>
-    /// A request whose end is not known may still arrive, and nothing must be planned before. So the same one is sent again: when that has ended, the first
-    /// one finds another version and changes nothing. Nor does it when this node has lost the leader key.
+    /// A request with an unknown outcome may still arrive, so no further step can be planned. The same request is
+    /// therefore repeated until it has a definite outcome. After that, a delayed request fails its version check. It
+    /// also fails once this node has lost the leader lock.
     /// </remarks>
     private async Task<bool> WriteAsync(NodeView v, string? value, DcsVersion over)
     {
-        for (var mayArrive = false; ; await Task.Delay(FailurePause, clock))
+        for (var mayArrive = false; ; await Task.Delay(FailurePause, loop.Clock))
         {
             var notAfter = Instant.Min(
-                Instant.Now(clock) + v.Settings.RetryTimeout,
-                node.State.Leadership.Authority.FenceAt
+                Instant.Now(loop.Clock) + v.Settings.RetryTimeout,
+                loop.Node.State.Leadership.Authority.FenceAt
             );
 
             // An exception does not show that the request was never sent.
-            var outcome = await background.Faults.EvaluateAsync(
+            var outcome = await loop.Faults.EvaluateAsync(
                 Activity,
                 () => dcs.WriteWhileLeadingAsync(DcsRecord.Sync, value, over, notAfter, CancellationToken.None),
                 WriteOutcome.Unknown
@@ -138,7 +139,7 @@ internal sealed class SyncKeeper(
             if (
                 outcome is WriteOutcome.Written or WriteOutcome.Refused
                 || !mayArrive
-                || !node.State.Leadership.IsUnbroken
+                || !loop.Node.State.Leadership.IsUnbroken
             )
             {
                 return outcome == WriteOutcome.Written;
@@ -146,16 +147,16 @@ internal sealed class SyncKeeper(
         }
     }
 
-    /// <summary>Once for each kind of failure.</summary>
+    /// <summary>Logs a failed write. Repeated timeouts and denials are logged only once.</summary>
     private void Complain(WriteOutcome outcome)
     {
         if (outcome == WriteOutcome.Refused)
         {
-            SyncLog.WrittenByAnother(logger);
+            SyncLog.WrittenByAnother(loop.Logger);
         }
         else if (outcome != WriteOutcome.Written && outcome != _lastWrite)
         {
-            SyncLog.SyncNotWritten(logger, outcome);
+            SyncLog.SyncNotWritten(loop.Logger, outcome);
         }
 
         _lastWrite = outcome;

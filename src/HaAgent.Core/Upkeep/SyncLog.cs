@@ -17,7 +17,7 @@ internal static partial class SyncLog
     [LoggerMessage(
         EventId = 2071,
         Level = LogLevel.Warning,
-        Message = "/sync was not written ({Outcome}): who is synchronous is planned anew"
+        Message = "Could not write /sync ({Outcome}); the choice of synchronous standbys will be retried"
     )]
     public static partial void SyncNotWritten(ILogger logger, WriteOutcome outcome);
 
@@ -28,7 +28,7 @@ internal static partial class SyncLog
     )]
     public static partial void NamesNotSet(ILogger logger, string detail);
 
-    /// <summary>Mode <c>on</c>: each of them has every commit.</summary>
+    /// <summary>Used in mode <c>on</c>, where every listed standby has every commit.</summary>
     [LoggerMessage(
         EventId = 2073,
         Level = LogLevel.Information,
@@ -59,21 +59,23 @@ internal static partial class SyncLog
     [LoggerMessage(
         EventId = 2078,
         Level = LogLevel.Warning,
-        Message = "The synchronous standby {Standby} is connected and has confirmed nothing for 10 s. Commits that wait for it go on when another standby takes its place"
+        Message = "The synchronous standby {Standby} is connected but has confirmed no WAL for 10 s. "
+            + "Commits that wait for it will continue when another standby replaces it"
     )]
     public static partial void StandbyStalled(ILogger logger, string standby);
 
     [LoggerMessage(
         EventId = 2079,
         Level = LogLevel.Warning,
-        Message = "Commits are less protected than the settings ask for: {Shortfall}"
+        Message = "Fewer synchronous standbys are available than configured: {Shortfall}"
     )]
     public static partial void TooFewStandbys(ILogger logger, string shortfall);
 
     [LoggerMessage(
         EventId = 2080,
         Level = LogLevel.Warning,
-        Message = "/sync names the standby {Standby}, which is not a member of the cluster now. The leader will remove it from /sync when that is safe"
+        Message = "/sync lists the standby {Standby}, which is no longer a member of the cluster. "
+            + "The leader will remove it from /sync when that is safe"
     )]
     public static partial void StandbyIsNoMember(ILogger logger, string standby);
 
@@ -88,7 +90,8 @@ internal static partial class SyncLog
     [LoggerMessage(
         EventId = 2081,
         Level = LogLevel.Warning,
-        Message = "Somebody else has changed /sync, which only the leader should write. The leader will correct what is wrong there. It is now: {Content}"
+        Message = "/sync was changed by something other than the leader, which will correct any invalid content. "
+            + "The key now contains: {Content}"
     )]
     public static partial void Edited(ILogger logger, string content);
 }

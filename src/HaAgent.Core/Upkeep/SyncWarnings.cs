@@ -8,10 +8,12 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Tells the operator what is wrong with synchronous replication. It may stay so for days, so each thing is told once.</summary>
+/// <summary>
+/// Logs problems with synchronous replication. Each problem is logged once, because it may last for days.
+/// </summary>
 internal sealed class SyncWarnings(ILogger logger)
 {
-    /// <summary>What this leader has sent to <c>/sync</c> since it last saw a change there.</summary>
+    /// <summary>The values that this leader has sent to <c>/sync</c> since it last saw the key change.</summary>
     private readonly HashSet<string> _expected = [];
     private string? _seen;
     private bool _isDelayed;
@@ -21,7 +23,9 @@ internal sealed class SyncWarnings(ILogger logger)
     private string? _noMember;
     private (string? Text, Instant Since) _short;
 
-    /// <summary>For a <c>ttl</c> or longer, fewer members could be synchronous than the settings ask for. Null: there are enough.</summary>
+    /// <summary>
+    /// Describes a shortage of synchronous standbys that has lasted for at least <c>ttl</c>; otherwise null.
+    /// </summary>
     public string? Shortfall => _shortfall;
 
     public void Look(NodeView v)
@@ -37,7 +41,7 @@ internal sealed class SyncWarnings(ILogger logger)
 
         Tell(ref _distrusted, v.State.Replication.Distrusted.Problem, SyncLog.Distrusted);
         Tell(ref _stalled, SyncView.Stalled(v), SyncLog.StandbyStalled);
-        if (v.Cluster is { } cluster && v.Sql() is { } sql) // or nothing is known, which is not the same as mended
+        if (v.Cluster is { } cluster && v.Sql() is { } sql) // without both, keep the previous state
         {
             LookForShortfall(v, cluster, sql);
             if (v.ListsAllMembers())
@@ -49,19 +53,20 @@ internal sealed class SyncWarnings(ILogger logger)
         LookForEdits(v);
     }
 
-    /// <summary>This node is about to change <c>/sync</c>, so that change is not somebody else's.</summary>
+    /// <summary>
+    /// Registers a change that this node is about to make, so that it is not reported as an external edit.
+    /// </summary>
     public void Expect(NodeView v, SyncView.Change change)
     {
-        if (change is not SyncView.Change.OfNames)
+        if (change is SyncView.Change.OfNames)
         {
-            _expected.Add(
-                Describe(
-                    change is SyncView.Change.OfSync sync
-                        ? new(v.Self, sync.Quorum, sync.Standbys, default)
-                        : SyncState.Off
-                )
-            );
+            return;
         }
+
+        var expected = change is SyncView.Change.OfSync sync
+            ? new SyncState(v.Self, sync.Quorum, sync.Standbys, Version: default)
+            : SyncState.Off;
+        _expected.Add(Describe(expected));
     }
 
     private static string? NoMember(NodeView v, ClusterState cluster) =>
@@ -73,31 +78,48 @@ internal sealed class SyncWarnings(ILogger logger)
             )
             : null;
 
-    private static string Describe(SyncState sync) =>
-        sync is { IsActive: true, IsUnreadable: false }
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $"leader {sync.Leader}, quorum {sync.Quorum}, standbys [{string.Join(',', sync.Voters.Order(StringComparer.Ordinal))}]"
-            )
-            : "empty or invalid";
-
-    /// <summary>Null also when commits wait for a standby: that is told in other words.</summary>
-    private static string? TooFew(NodeView v, ClusterState cluster)
+    private static string Describe(SyncState sync)
     {
-        var (wanted, fit) = (
-            v.Settings.Sync.NodeCount,
-            cluster.Members.Count(member => member.Name != v.Self && SyncCandidates.MayBeSynchronous(member))
+        if (!sync.IsActive || sync.IsUnreadable)
+        {
+            return "empty or invalid";
+        }
+
+        var standbys = string.Join(',', sync.Voters.Order(StringComparer.Ordinal));
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"leader {sync.Leader}, quorum {sync.Quorum}, standbys [{standbys}]"
         );
-        return fit >= wanted || (fit == 0 && v.Settings.Sync.IsStrict) ? null
-            : fit == 0
-                ? "synchronous_mode is on, but no member can be a synchronous standby, so new rows are on this host only"
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"synchronous_node_count is {wanted}, but only {fit} of the members can be synchronous, so commits wait for fewer standbys"
-            );
     }
 
-    /// <summary>A member that restarts, or that has just handed over, is missing for a moment. That is no reason to wake anybody.</summary>
+    /// <summary>Describes a shortage of eligible standbys; null if there is none.</summary>
+    private static string? TooFew(NodeView v, ClusterState cluster)
+    {
+        var wanted = v.Settings.Sync.NodeCount;
+        var eligible = cluster.Members.Count(member =>
+            member.Name != v.Self && SyncCandidates.MayBeSynchronous(member)
+        );
+
+        // In strict mode without standbys, commits block. That has its own message.
+        if (eligible >= wanted || (eligible == 0 && v.Settings.Sync.IsStrict))
+        {
+            return null;
+        }
+
+        if (eligible == 0)
+        {
+            return "synchronous_mode is on, but no member can be a synchronous standby, so commits are asynchronous";
+        }
+
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"synchronous_node_count is {wanted}, but only {eligible} of the members can be synchronous"
+        );
+    }
+
+    /// <summary>
+    /// Reports a shortage only after <c>ttl</c>, because a member is briefly missing during a restart or a switchover.
+    /// </summary>
     private void LookForShortfall(NodeView v, ClusterState cluster, SqlReading.Answered sql)
     {
         var now = v.Settings.Sync.IsOn && v.HasLease() && !sql.InRecovery ? TooFew(v, cluster) : null;
@@ -110,14 +132,9 @@ internal sealed class SyncWarnings(ILogger logger)
 
     private void LookForEdits(NodeView v)
     {
+        var isSyncLeader = v.Settings.Sync.IsOn && v.HasLease() && v.HasKey();
         var now =
-            v.Settings.Sync.IsOn
-            && v.HasLease()
-            && v.HasKey()
-            && v.State.Store.Rollback is null
-            && v.Cluster is { } cluster
-                ? Describe(cluster.Sync)
-                : null;
+            isSyncLeader && v.State.Store.Rollback is null && v.Cluster is { } cluster ? Describe(cluster.Sync) : null;
         if (now is not null && _seen is not null && now != _seen)
         {
             if (!_expected.Contains(now))
@@ -125,7 +142,7 @@ internal sealed class SyncWarnings(ILogger logger)
                 SyncLog.Edited(logger, now);
             }
 
-            _expected.Clear(); // only here: a write may still arrive after the store was silent
+            _expected.Clear(); // not earlier: a write may still arrive after a DCS outage
         }
 
         _seen = now;

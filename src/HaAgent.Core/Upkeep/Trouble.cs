@@ -5,21 +5,28 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>What a node cannot mend by itself, or has failed to so far. The member record carries it, so every <c>list</c> shows it.</summary>
-/// <remarks>Everybody may read that record. So no words of a program are in it, for they may hold a password: those are in the log of the member.</remarks>
+/// <summary>
+/// Describes a problem that this node has not been able to fix itself. The text is published in the member record and
+/// shown by <c>haagentctl list</c>.
+/// </summary>
+/// <remarks>
+/// The record is readable without authentication. The text therefore never quotes the output of a command, which may
+/// contain a password, and refers to the member's log instead.
+/// </remarks>
 internal static class Trouble
 {
-    private const string LogSays = "the log of this member says why";
+    private const string LogSays = "see the member's log";
 
-    /// <returns>A sentence without a full stop; null: nothing.</returns>
-    public static string? Of(NodeView v) => OfEvidence(v) ?? OfServer(v);
+    /// <summary>Returns the most important problem, without a final period; null if there is none.</summary>
+    public static string? Of(NodeView v) =>
+        OfEvidence(v) ?? FindRepairProblem(v) ?? FindServerProblem(v) ?? OfLogicalSlots(v);
 
     private static string? OfEvidence(NodeView v)
     {
         if (v.State.Data.Record.HasNewerHistory)
         {
-            return "its history may be newer than the leader's, so it is neither rewound nor removed: decide which "
-                + "history to keep (docs/restore.md); haagentctl reinit discards this one";
+            return "the local history may be newer than the leader's, so it is neither rewound nor removed; "
+                + "decide which history to keep (docs/restore.md); haagentctl reinit discards the local one";
         }
 
         if (v.Unlocked() && v.IsReplica() && !v.Paused() && WhyNoElection(v) is { } objection)
@@ -44,58 +51,83 @@ internal static class Trouble
             : null;
     }
 
-    /// <summary>A failure from before the server stopped was about another leader or another history.</summary>
+    /// <summary>
+    /// Failures from before the server stopped are ignored, because they concerned another leader or timeline.
+    /// </summary>
     private static bool HasRepairFailedSinceStop(NodeView v) =>
         v.State.Server.RepairFailedAt >= ((v.Postgres.Process as ServerProcess.None)?.Since ?? default);
 
-    private static string? OfServer(NodeView v)
+    private static string? FindRepairProblem(NodeView v)
     {
-        var (server, isDown) = (v.State.Server, !v.Running());
-        return v.LeaderIsAnother() && v.HasLeftHistory() && !Repair.IsAllowed(v) && !v.Paused()
-            ? v.State.Lineage is { State: RewindState.Failed, HasTwin: false }
-                ? "pg_rewind has failed, and the settings forbid to remove its data: haagentctl reinit replaces it"
-                : "its data has left the history of the leader, and the settings forbid the repair: haagentctl reinit replaces it"
-            : isDown && server.FailedCopies.Count is > 0 and var count
-                ? string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"no copy of the cluster could be made in {count} {(count == 1 ? "try" : "tries")}: {LogSays}"
-                )
-                : isDown
-                && HasRepairFailedSinceStop(v)
-                && v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed
-                    ? $"its data could not yet be brought back to the history of the leader: {LogSays}"
-                    : server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(v)
-                        ? $"it was a primary, and its history cannot be compared with the leader's: {LogSays}"
-                        : isDown && server.StartFailed is not null
-                            ? $"PostgreSQL does not start: {LogSays}"
-                            : v.State.Starvation is { } starved
-                            && v.At >= starved.Since + v.Settings.Ttl
-                            && v.Sql() is not { ReplicationState: "streaming" }
-                                ? $"no WAL has arrived after {starved.Position}: the log of its PostgreSQL says why. If that WAL was removed, haagentctl reinit makes a new copy"
-                                : SyncView.AreCommitsDelayed(v) == true
-                                    ? "commits wait: no synchronous standby is there to confirm them, and synchronous_mode_strict is on"
-                                    : WhyNotLead.Barred(v)
-                                        is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } barred
-                                        ? ReasonText.Render(v.Self, barred, paused: false)
-                                        : v.Sql()
-                                            ?.Slots.FirstOrDefault(slot =>
-                                                slot.Name == v.State.UpkeepDone.SlotThatFillsDisk
-                                            )
-                                            is { } large
-                                            ? $"the replication slot {large.Name} keeps more WAL than there is room left on the disk: let its reader catch up, or make room"
-                                            : v.HasLease() && v.State.UpkeepDone.StandbyShortfall is { } shortfall
-                                                ? shortfall
-                                                : OfLogicalSlots(v);
+        var server = v.State.Server;
+        var hasDiverged = v.LeaderIsAnother() && v.HasLeftHistory();
+        if (hasDiverged && !Repair.IsAllowed(v) && !v.Paused())
+        {
+            return v.State.Lineage is { State: RewindState.Failed, HasTwin: false }
+                ? "pg_rewind failed, and the settings do not allow removing the data directory; run haagentctl reinit"
+                : "the timeline has diverged from the leader, and automatic repair is disabled; run haagentctl reinit";
+        }
+
+        if (!v.Running() && server.FailedCopies.Count is > 0 and var count)
+        {
+            var attempts = count == 1 ? "attempt" : "attempts";
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"replica creation failed after {count} {attempts}; {LogSays}"
+            );
+        }
+
+        var isRepairPending = v.State.Lineage.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed;
+        if (!v.Running() && HasRepairFailedSinceStop(v) && isRepairPending)
+        {
+            return $"the data directory could not be rewound to the leader's timeline yet; {LogSays}";
+        }
+
+        return server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(v)
+            ? $"the timeline of this former primary cannot be compared with the leader's; {LogSays}"
+            : null;
+    }
+
+    private static string? FindServerProblem(NodeView v)
+    {
+        if (!v.Running() && v.State.Server.StartFailed is not null)
+        {
+            return $"PostgreSQL does not start; {LogSays}";
+        }
+
+        if (
+            v.State.Starvation is { } stall
+            && v.At >= stall.Since + v.Settings.Ttl
+            && v.Sql() is not { ReplicationState: "streaming" }
+        )
+        {
+            return $"no WAL has arrived after {stall.Position}; see the PostgreSQL log. "
+                + "If that WAL was removed, run haagentctl reinit";
+        }
+
+        if (SyncView.AreCommitsDelayed(v) == true)
+        {
+            return "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on";
+        }
+
+        if (WhyNotLead.Barred(v) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } reason)
+        {
+            return ReasonText.Render(v.Self, reason, paused: false);
+        }
+
+        if (v.Sql()?.Slots.FirstOrDefault(slot => slot.Name == v.State.UpkeepDone.SlotThatFillsDisk) is { } large)
+        {
+            return $"the replication slot {large.Name} retains more WAL than there is free disk space; "
+                + "let its consumer catch up, or free some space";
+        }
+
+        return v.HasLease() ? v.State.UpkeepDone.StandbyShortfall : null;
     }
 
     private static string? OfLogicalSlots(NodeView v)
     {
-        if (
-            !v.Settings.UseSlots
-            || v.Settings.PermanentSlots.IsEmpty
-            || v.Sql() is not { } sql
-            || v.Cluster is not { } cluster
-        )
+        var hasPermanentSlots = v.Settings.UseSlots && !v.Settings.PermanentSlots.IsEmpty;
+        if (!hasPermanentSlots || v.Sql() is not { } sql || v.Cluster is not { } cluster)
         {
             return null;
         }
@@ -104,19 +136,22 @@ internal static class Trouble
         var unusable = failed.Intersect(sql.Slots.Select(slot => slot.Name)).Except(SlotCopies.UsableHere(v));
         if (sql.InRecovery && unusable.FirstOrDefault() is { } copy)
         {
-            return $"its copy of the logical slot {copy} is not usable: {LogSays}";
+            return $"the copy of the logical slot {copy} is not usable; {LogSays}";
         }
 
         var refused = v.State.UpkeepDone.SlotsRefused;
-        return WantedSlots
-                .Logical(v, sql, cluster)
-                .FirstOrDefault(slot =>
-                    refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
-                )
-                is { } missing
-                ? $"the logical slot {missing.Name} cannot be made here: {LogSays}"
-            : v.HasLease() && WantedSlots.NamedLikeMembers(v, cluster).FirstOrDefault() is { } taken
-                ? $"the logical slot {taken} is not made, because the slot of a member has that name: choose another name under slots"
+        var missing = WantedSlots
+            .Logical(v, sql, cluster)
+            .FirstOrDefault(slot =>
+                refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
+            );
+        if (missing is not null)
+        {
+            return $"the logical slot {missing.Name} cannot be created on this member; {LogSays}";
+        }
+
+        return v.HasLease() && WantedSlots.NamedLikeMembers(v, cluster).FirstOrDefault() is { } conflict
+            ? $"the logical slot {conflict} is not created, because a member's slot has that name; rename it in slots"
             : null;
     }
 }

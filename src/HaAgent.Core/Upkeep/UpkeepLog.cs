@@ -2,9 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Log lines about upkeep.</summary>
+/// <summary>Log messages about housekeeping tasks.</summary>
 internal static partial class UpkeepLog
 {
-    [LoggerMessage(EventId = 2040, Level = LogLevel.Warning, Message = "Upkeep failed: {Duty}: {Detail}")]
-    public static partial void UpkeepFailed(ILogger logger, string duty, string detail);
+    [LoggerMessage(EventId = 2040, Level = LogLevel.Warning, Message = "Housekeeping task \"{Task}\" failed: {Detail}")]
+    public static partial void UpkeepFailed(ILogger logger, string task, string detail);
 }

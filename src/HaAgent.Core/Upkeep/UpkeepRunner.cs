@@ -5,42 +5,39 @@ using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Does the upkeep that is due, beside the turns and never in their way: one round at a time.</summary>
+/// <summary>
+/// Runs the due housekeeping tasks in the background, one round at a time, without blocking the loop.
+/// </summary>
 internal sealed class UpkeepRunner(
     IDcs dcs,
     IPostgresServer postgres,
     IPeers peers,
     Announcer announcer,
-    LiveNode node,
-    Background background,
-    TimeProvider clock,
-    ILogger logger
+    LoopServices loop
 )
 {
     private static readonly TimeSpan CheckpointLimit = TimeSpan.FromMinutes(30);
 
-    /// <summary>A duty that failed is due again at once; what refuses it is not helped by a storm.</summary>
+    /// <summary>The backoff for a failed task, which would otherwise be due again immediately.</summary>
     private static readonly TimeSpan FailurePause = TimeSpan.FromSeconds(1);
 
-    /// <summary>After what may be refused for good, such as a key that the user of etcd may not write.</summary>
+    /// <summary>The backoff after a failure that may be permanent, such as a missing etcd permission.</summary>
     private static readonly TimeSpan RefusalPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>An operator's pause of replay may last for days; whether it is one is looked up so often.</summary>
+    /// <summary>How often to check a paused replay. A pause by the operator may last for days.</summary>
     private static readonly TimeSpan PausedReplayPause = TimeSpan.FromSeconds(30);
 
     private readonly HistoryKeeper _history = new(dcs, postgres);
     private readonly Dictionary<string, Instant> _notBefore = new(StringComparer.Ordinal);
     private bool _running;
 
-    /// <summary>Begins a round unless one is under way; what that one missed is due again in the next.</summary>
-    /// <returns>False when one is under way.</returns>
+    /// <summary>Starts a round unless one is running. Tasks that are skipped remain due for the next round.</summary>
+    /// <returns>False if a round is already running.</returns>
     public bool Start(NodeView v, ImmutableArray<Duty> duties)
     {
         if (_running)
@@ -52,7 +49,7 @@ internal sealed class UpkeepRunner(
         if (!duties.IsEmpty)
         {
             _running = true;
-            background.Run(RunAsync(v, duties));
+            loop.Background.Run(RunAsync(v, duties));
         }
 
         return true;
@@ -64,9 +61,9 @@ internal sealed class UpkeepRunner(
         {
             foreach (var duty in duties)
             {
-                if (!await background.Faults.RunAsync(duty.Name, () => DoWithTimeoutAsync(v, duty)))
+                if (!await loop.Faults.RunAsync(duty.Name, () => DoWithTimeoutAsync(v, duty)))
                 {
-                    RetryAfter(duty, background.Faults.Backoff(duty.Name));
+                    RetryAfter(duty, loop.Faults.Backoff(duty.Name));
                 }
             }
         }
@@ -75,122 +72,129 @@ internal sealed class UpkeepRunner(
             _running = false;
         }
 
-        node.Wake();
+        loop.Node.Wake();
     }
 
     /// <summary>
-    /// A server or a disk that hangs must not cost the member its session, which is kept alive in the same round, once in each
-    /// <c>loop_wait</c>: two duties may use up their time, and the session still lives.
+    /// Returns the time limit of one task. The member's session is renewed in the same round, so it must survive a
+    /// hanging server or disk. With this limit, two tasks can time out before the session expires.
     /// </summary>
     internal static TimeSpan Longest(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
 
     private async Task DoWithTimeoutAsync(NodeView v, Duty duty)
     {
-        var longest = Longest(v.Settings);
-        using var limit = new CancellationTokenSource(longest, clock);
+        var timeout = Longest(v.Settings);
+        using var timeoutSource = new CancellationTokenSource(timeout, loop.Clock);
         try
         {
-            await Do(v, duty, limit.Token);
+            await Do(v, duty, timeoutSource.Token);
         }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested)
         {
-            Failed(duty, $"took longer than {longest.TotalSeconds} s");
+            Failed(duty, $"took longer than {timeout.TotalSeconds} s");
         }
     }
 
     private async Task Do(NodeView v, Duty duty, CancellationToken limit)
     {
-        var budget = Instant.Now(clock) + v.Settings.RetryTimeout;
+        var budget = Instant.Now(loop.Clock) + v.Settings.RetryTimeout;
         switch (duty)
         {
             case Duty.WriteMember member:
-                var written = await dcs.WriteMemberAsync(member.Json, budget, limit);
-                Report(duty, written);
-                node.Apply(
-                    new MemberRecordWritten(
-                        member.Json,
-                        written == WriteOutcome.Written,
-                        v.State.Leadership.StoreTiming,
-                        v.At
-                    )
-                );
+                await WriteMemberAsync(v, member, budget, limit);
                 break;
             case Duty.KeepSession:
                 Report(duty, await dcs.KeepSessionAsync(budget, limit));
-                node.Apply(new SessionKept(v.At));
+                loop.Node.Apply(new SessionKept(v.At));
                 break;
             case Duty.WriteStatus status:
-                Report(duty, await dcs.WriteAsync(DcsRecord.Status, status.Json, null, budget, limit));
-                node.Apply(new StatusWritten(v.At));
+                Report(duty, await dcs.WriteAsync(DcsRecord.Status, status.Json, expected: null, budget, limit));
+                loop.Node.Apply(new StatusWritten(v.At));
                 break;
             case Duty.WriteFailsafe failsafe:
-                node.Apply(new FailsafeBeingListed());
-                var listed = await dcs.WriteWhileLeadingAsync(
-                    DcsRecord.Failsafe,
-                    failsafe.Json,
-                    failsafe.Over,
-                    budget,
-                    limit
-                );
-                Report(duty, listed);
-                node.Apply(new FailsafeListed(listed == WriteOutcome.Written ? failsafe.Members : null));
+                await WriteFailsafeAsync(failsafe, budget, limit);
                 break;
             case Duty.WriteHistory history:
-                var (lines, numbers) = await _history.WriteAsync(v, history, budget, limit);
-                Report(duty, lines);
-                if (numbers != WriteOutcome.Written)
-                {
-                    Failed(duty, $"which timeline numbers are taken could not be noted ({numbers})", RefusalPause);
-                }
-
+                await WriteHistoryAsync(v, history, budget, limit);
                 break;
             case Duty.RepairRecreatedSlots repair:
                 Report(duty, await dcs.WriteAsync(DcsRecord.RecreatedSlots, repair.Json, repair.Over, budget, limit));
                 break;
             case Duty.Apply apply:
-                var before = node.State.Server.Applied;
-                node.Apply(new ConfigurationBegun());
-                var applied = await postgres.ApplyAsync(apply.Plan, limit);
-                Report(duty, new StepResult(applied.Done, applied.Detail, default));
-                node.Apply(new ConfigurationApplied(apply.Applied, applied, v.Settings.Reloads, Instant.Now(clock)));
-                if (applied.Reloaded)
-                {
-                    announcer.Reloaded(before, apply.Applied);
-                }
-
+                await ApplyConfigurationAsync(v, apply, limit);
                 break;
             case Duty.ChangeSlots slots:
                 Report(duty, await postgres.ChangeSlotsAsync(slots.Changes, limit));
-                node.Apply(new SlotsChanged(v.At));
+                loop.Node.Apply(new SlotsChanged(v.At));
                 postgres.ProbeSoon();
                 break;
             case Duty.Checkpoint:
-                // Takes as long as it takes, beside everything else.
-                node.Apply(new CheckpointBegun());
-                background.Run(CheckpointAsync(duty));
+                // A checkpoint can take long, so it runs outside the round.
+                loop.Node.Apply(new CheckpointBegun());
+                loop.Background.Run(CheckpointAsync(duty));
                 break;
             case Duty.ResumeReplay:
-                _notBefore[duty.Name] = Instant.Now(clock) + PausedReplayPause;
+                _notBefore[duty.Name] = Instant.Now(loop.Clock) + PausedReplayPause;
                 Report(duty, await postgres.ResumeReplayAsync(limit));
                 postgres.ProbeSoon();
                 break;
             case Duty.WarmUp warmUp:
                 peers.WarmUp(warmUp.Peers);
-                node.Apply(new ConnectionsOpened(warmUp.Request));
+                loop.Node.Apply(new ConnectionsOpened(warmUp.Request));
                 break;
+        }
+    }
+
+    private async Task WriteMemberAsync(NodeView v, Duty.WriteMember duty, Instant budget, CancellationToken limit)
+    {
+        var outcome = await dcs.WriteMemberAsync(duty.Json, budget, limit);
+        Report(duty, outcome);
+        loop.Node.Apply(
+            new MemberRecordWritten(duty.Json, outcome == WriteOutcome.Written, v.State.Leadership.StoreTiming, v.At)
+        );
+    }
+
+    private async Task WriteFailsafeAsync(Duty.WriteFailsafe duty, Instant budget, CancellationToken limit)
+    {
+        loop.Node.Apply(new FailsafeBeingListed());
+        var outcome = await dcs.WriteWhileLeadingAsync(DcsRecord.Failsafe, duty.Json, duty.Over, budget, limit);
+        Report(duty, outcome);
+        loop.Node.Apply(new FailsafeListed(outcome == WriteOutcome.Written ? duty.Members : null));
+    }
+
+    private async Task WriteHistoryAsync(NodeView v, Duty.WriteHistory duty, Instant budget, CancellationToken limit)
+    {
+        var (history, timelines) = await _history.WriteAsync(v, duty, budget, limit);
+        Report(duty, history);
+        if (timelines != WriteOutcome.Written)
+        {
+            Failed(duty, $"could not record the used timeline IDs ({timelines})", RefusalPause);
+        }
+    }
+
+    private async Task ApplyConfigurationAsync(NodeView v, Duty.Apply duty, CancellationToken limit)
+    {
+        var previous = loop.Node.State.Server.Applied;
+        loop.Node.Apply(new ConfigurationBegun());
+        var result = await postgres.ApplyAsync(duty.Plan, limit);
+        Report(duty, new StepResult(result.Done, result.Detail, Took: default));
+        loop.Node.Apply(new ConfigurationApplied(duty.Applied, result, v.Settings.Reloads, Instant.Now(loop.Clock)));
+        if (result.Reloaded)
+        {
+            announcer.Reloaded(previous, duty.Applied);
         }
     }
 
     private async Task CheckpointAsync(Duty duty)
     {
-        var done = await background.Faults.EvaluateAsync(
+        var done = await loop.Faults.EvaluateAsync(
             duty.Name,
             () => postgres.CheckpointAsync(CheckpointLimit, CancellationToken.None),
             StepResult.InternalError
         );
-        await background.Faults.BackOffAsync(duty.Name);
+        await loop.Faults.BackOffAsync(duty.Name);
         Report(duty, done);
-        node.Report(new CheckpointEnded(done.Done));
+        loop.Node.Report(new CheckpointEnded(done.Done));
     }
 
     private void Report(Duty duty, WriteOutcome outcome)
@@ -213,19 +217,19 @@ internal sealed class UpkeepRunner(
 
     private void Failed(Duty duty, string detail, TimeSpan pause)
     {
-        UpkeepLog.UpkeepFailed(logger, duty.Name, detail);
+        UpkeepLog.UpkeepFailed(loop.Logger, duty.Name, detail);
         RetryAfter(duty, pause);
     }
 
     private void RetryAfter(Duty duty, TimeSpan pause)
     {
-        _notBefore[duty.Name] = Instant.Now(clock) + pause;
-        background.Run(TryAgainAsync(pause));
+        _notBefore[duty.Name] = Instant.Now(loop.Clock) + pause;
+        loop.Background.Run(TryAgainAsync(pause));
     }
 
     private async Task TryAgainAsync(TimeSpan pause)
     {
-        await Task.Delay(pause, clock);
-        node.Wake();
+        await Task.Delay(pause, loop.Clock);
+        loop.Node.Wake();
     }
 }

@@ -87,7 +87,7 @@ public class Orders_to_the_guard
                                     new(1),
                                     downAt: Given.Now,
                                     released: true,
-                                    false,
+                                    forShutdown: false,
                                     []
                                 ),
                             }
@@ -113,7 +113,7 @@ public class Orders_to_the_guard
                                     new(1),
                                     downAt: Given.Now - TimeSpan.FromHours(2),
                                     released: false,
-                                    false,
+                                    forShutdown: false,
                                     []
                                 ),
                             }

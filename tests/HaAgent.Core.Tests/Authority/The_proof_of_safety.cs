@@ -3,7 +3,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Authority;
 
-/// <summary>The steps of docs/safety.md, evaluated. What the process fills in has its own test, with its own constants.</summary>
+/// <summary>Tests the conditions of docs/safety.md with sample constants. HaAgent.Tests checks the real ones.</summary>
 public class The_proof_of_safety
 {
     private static readonly SafetyConstants Constants = new()
@@ -16,39 +16,44 @@ public class The_proof_of_safety
 
     private static readonly Timing Shortest = TimingRule.Floors;
 
-    /// <summary>One edit of each constant that breaks the proof for the shortest times, by the name that it must be refused with.</summary>
+    /// <summary>Changes that break the proof for the shortest timing, by the name that the error must report.</summary>
     private static readonly Dictionary<string, Func<SafetyConstants, SafetyConstants>[]> Edits = new()
     {
-        ["LeaseTimes"] =
+        [nameof(LeaseTimes)] =
         [
             c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { FenceAt = sent + length } },
             c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { GuardAt = sent + length } },
-            c => c with { Times = (sent, length) => LeaseTimes.From(sent + Ms(1), length) }, // counted from later than the sending
+            // The lease is counted from after the request was sent.
+            c => c with { Times = (sent, length) => LeaseTimes.From(sent + Ms(1), length) },
         ],
-        ["LeaseTimes.ClockRateError"] =
+        [nameof(LeaseTimes.ClockRateError)] =
         [
             c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { LeaseEnd = sent + length } },
         ],
-        ["LeaseTimes.RenewEvery"] =
+        [nameof(LeaseTimes.RenewEvery)] =
         [
             c => c with { Times = (sent, length) => LeaseTimes.From(sent, length) with { FenceAt = sent + Ms(1000) } },
         ],
-        ["FenceLadder.ShortestOrderly"] = [c => c with { ShortestOrderlyStop = Ms(900) }],
-        ["FenceLadder.LastChance"] = [c => c with { LastChance = Ms(450) }],
-        ["FenceLadder.BetweenKills"] =
+        [nameof(SafetyConstants.ShortestOrderlyStop)] = [c => c with { ShortestOrderlyStop = Ms(900) }],
+        [nameof(SafetyConstants.LastChance)] = [c => c with { LastChance = Ms(450) }],
+        [nameof(SafetyConstants.BetweenKills)] =
         [
             c => c with { BetweenKills = Ms(400) },
             c => c with { LongestBeforeKill = Ms(200) },
         ],
-        ["AlarmThread.Latest"] = [c => c with { LatestAlarm = Ms(1100) }],
-        ["LeaseGuard.SmallestMargin"] = [c => c with { GuardSmallestMargin = Ms(600) }],
-        ["GuardTimes.OrderlyShare"] = [c => c with { GuardOrderlyShare = 1 }, c => c with { GuardOrderlyShare = 0 }],
-        ["NodeAuthority.Provisional.Margin"] =
+        [nameof(SafetyConstants.LatestAlarm)] = [c => c with { LatestAlarm = Ms(1100) }],
+        [nameof(SafetyConstants.GuardSmallestMargin)] = [c => c with { GuardSmallestMargin = Ms(600) }],
+        [nameof(SafetyConstants.GuardOrderlyShare)] =
+        [
+            c => c with { GuardOrderlyShare = 1 },
+            c => c with { GuardOrderlyShare = 0 },
+        ],
+        [nameof(SafetyConstants.AdoptionMargin)] =
         [
             c => c with { AdoptionMargin = Ms(200) },
             c => c with { AdoptionMargin = Ms(1000) },
         ],
-        ["LeaderLoss.ExpirySlack"] = [c => c with { ExpirySlack = Ms(5000) }],
+        [nameof(SafetyConstants.ExpirySlack)] = [c => c with { ExpirySlack = Ms(5000) }],
     };
 
     public static TheoryData<string> Names => [.. Edits.Keys];
@@ -75,7 +80,7 @@ public class The_proof_of_safety
     public void Fails_by_the_name_of_a_constant_that_was_edited(string name) =>
         Assert.All(Edits[name], edit =>
             Assert.StartsWith(
-                $"With ttl=5, loop_wait=1, retry_timeout=1 the lease arithmetic of this program does not hold ({name}: ",
+                $"With ttl=5, loop_wait=1, retry_timeout=1, a safety condition of this build fails ({name}: ",
                 SafetyProof.Problem(Shortest, edit(Constants)),
                 StringComparison.Ordinal
             )
@@ -87,7 +92,7 @@ public class The_proof_of_safety
     [InlineData(20, 1, 0)]
     public void Fails_for_times_that_break_the_rule_between_them(int ttl, int loopWait, int retry) =>
         Assert.Contains(
-            "(TimingRule: ",
+            "(TimingLimits: ",
             SafetyProof.Problem(Of(ttl, loopWait, retry), Constants),
             StringComparison.Ordinal
         );

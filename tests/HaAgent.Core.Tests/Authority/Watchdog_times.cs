@@ -17,7 +17,7 @@ public class Watchdog_times
         InlineData(5, 5),
         InlineData(60, 90)
     ]
-    public void End_before_the_lease_whenever_the_agent_is_frozen_or_killed(int ttl, int margin) // S1
+    public void End_before_the_lease_whenever_the_agent_is_frozen_or_killed(int ttl, int margin)
     {
         var reset = TimeSpan.Zero;
         var leaseEnd = TimeSpan.FromSeconds(ttl) * (1 - LeaseTimes.ClockRateError);
@@ -33,14 +33,17 @@ public class Watchdog_times
             }
 
             reset = at + TimeSpan.FromSeconds(seconds);
-            var resetAfterKill = reset + HalfASecond; // the kernel feeds the device once more, directly before the agent would have done it
-            Assert.True(resetAfterKill <= leaseEnd, $"fed at {at} with {seconds} s");
+
+            // In the worst case, the kernel sends a last keepalive just before the agent's next one.
+            var resetAfterKill = reset + HalfASecond;
+            Assert.True(resetAfterKill <= leaseEnd, $"keepalive at {at} with a timeout of {seconds} s");
         }
 
-        Assert.True(reset >= leaseEnd - TimeSpan.FromSeconds(2), $"an agent that lives loses its host at {reset}"); // it needs the time to end PostgreSQL
+        // A running agent needs this time to shut PostgreSQL down.
+        Assert.True(reset >= leaseEnd - TimeSpan.FromSeconds(2), $"the host is reset too early, at {reset}");
     }
 
-    /// <summary>Killed directly before the reset, the kernel gives the device the whole time again.</summary>
+    /// <summary>If the agent is killed just before the reset, the kernel restarts the device's full timeout.</summary>
     [Fact]
     public void With_half_of_the_lease_as_margin_also_end_in_time_when_the_agent_is_frozen_first_and_killed_later()
     {

@@ -3,7 +3,9 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>A subscriber can go on from it after a promotion if all rows of system tables are there that its changes need.</summary>
+/// <summary>
+/// A copy of a logical slot is safe if the replica has all catalog rows needed to decode from its position.
+/// </summary>
 public class A_copy_of_a_logical_slot
 {
     private const int Pid = 4711;
@@ -14,15 +16,21 @@ public class A_copy_of_a_logical_slot
     public void Is_safe_when_the_primary_keeps_for_this_server_what_the_copy_needs()
     {
         _safety.Looked(Pid, [Copy(catalogXmin: 700)]);
-        Assert.Empty(_safety.Compared(There(needs: 700, promised: null), [Copy(700)])); // no feedback has come there yet
-        Assert.Empty(_safety.Compared(There(needs: 705, promised: 710), [Copy(700)])); // rows that the copy needs may be gone
+
+        // No feedback has reached the primary yet.
+        Assert.Empty(_safety.Compared(There(needs: 700, promised: null), [Copy(700)]));
+
+        // Rows that the copy needs may already have been vacuumed.
+        Assert.Empty(_safety.Compared(There(needs: 705, promised: 710), [Copy(700)]));
         Assert.True(_safety.IsOpen);
-        Assert.Equal(["reports"], _safety.Compared(There(needs: 712, promised: 710), [Copy(710)])); // by then its subscriber has moved on
+
+        // The subscriber has advanced past those rows.
+        Assert.Equal(["reports"], _safety.Compared(There(needs: 712, promised: 710), [Copy(710)]));
         Assert.False(_safety.IsOpen);
         Assert.Equal("", _safety.Promoted());
     }
 
-    /// <summary>The first answer counts: what the primary's slot needs later says nothing of the time of the copy.</summary>
+    /// <summary>The reference is the <c>catalog_xmin</c> of the primary's slot at the first comparison.</summary>
     [Fact]
     public void Is_not_safe_while_the_primarys_promise_is_older_than_its_own_slot_was()
     {

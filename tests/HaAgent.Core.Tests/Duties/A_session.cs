@@ -8,7 +8,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>What keeps a replica's member key alive, and with it its part in an election.</summary>
+/// <summary>
+/// The session keeps a replica's member key alive, which the replica needs to take part in elections.
+/// </summary>
 public class A_session
 {
     private static readonly NodeIdentity Identity = new(
@@ -23,7 +25,7 @@ public class A_session
     [Theory]
     [InlineData(1.0, false, true)]
     [InlineData(0.999, false, false)]
-    [InlineData(0.999, true, true)] // a tick that comes a few milliseconds sooner after the last keeping, whose turn came late
+    [InlineData(0.999, true, true)] // the previous renewal ran a few milliseconds late
     [InlineData(0.5, true, true)]
     [InlineData(0.1, true, false)]
     public void Is_kept_with_each_tick(double cyclesSince, bool isTick, bool isDue)
@@ -37,7 +39,7 @@ public class A_session
         );
     }
 
-    /// <summary>What is written under a lease does not prolong it.</summary>
+    /// <summary>Writing a key with a lease does not extend the lease.</summary>
     [Fact]
     public void Is_not_kept_by_the_record_that_hangs_on_it()
     {
@@ -50,10 +52,12 @@ public class A_session
             new RunningPrimary(time),
             new NoPeers(),
             announcer,
-            node,
-            new Background(wake, new(time, NullLogger.Instance)),
-            time,
-            NullLogger.Instance
+            new LoopServices(
+                node,
+                new Background(wake, new FaultBarrier(time, NullLogger.Instance)),
+                time,
+                NullLogger.Instance
+            )
         );
         time.Run(TimeSpan.FromSeconds(1), () => runner.Start(Given.Replica(), [new Duty.WriteMember("{}")]));
         Assert.Equal("{}", node.State.UpkeepDone.MemberWritten);

@@ -4,7 +4,9 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>PostgreSQL ends when there is no room for WAL. Whoever can prevent it must hear of the slot before.</summary>
+/// <summary>
+/// PostgreSQL stops when the WAL disk is full, so the operator must be warned about a growing slot in time.
+/// </summary>
 public class A_slot_that_fills_the_disk
 {
     private readonly SpaceWarning _warning = new();
@@ -16,7 +18,7 @@ public class A_slot_that_fills_the_disk
         Assert.True(_warning.IsDue("x", kept: 51, free: 49));
         Assert.False(_warning.IsDue("x", kept: 52, free: 48));
         Assert.False(_warning.IsDue("x", kept: 101, free: 40));
-        Assert.True(_warning.IsDue("x", kept: 102, free: 40)); // the disk has grown
+        Assert.True(_warning.IsDue("x", kept: 102, free: 40)); // the disk was enlarged
     }
 
     [Fact]

@@ -7,7 +7,7 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>Slots under <c>slots</c>: the cluster has them whoever leads.</summary>
+/// <summary>The slots in the <c>slots</c> setting must exist whichever member is the leader.</summary>
 public class Permanent_slots
 {
     private static readonly Lsn Old = new(0x3000000);
@@ -20,7 +20,7 @@ public class Permanent_slots
         Assert.Contains(new SlotChange.CreatePhysical("backup"), Changes(Wanted(Given.Primary())));
         Assert.Contains(new SlotChange.CreatePhysical("backup"), Changes(Wanted(Given.Replica())));
         Assert.Equal([new SlotChange.CreateLogical("cdc", "app", "pgoutput")], Logical(Wanted(Given.Primary())));
-        Assert.Empty(Logical(Wanted(Given.Replica()))); // only a copy of the primary's slot is of use there
+        Assert.Empty(Logical(Wanted(Given.Replica()))); // a replica needs a copy of the primary's slot
     }
 
     [Fact]
@@ -64,7 +64,9 @@ public class Permanent_slots
         Assert.Empty(Logical(primary, Logical("cdc")));
     }
 
-    /// <summary>Its own slot has no user: nobody streams from itself.</summary>
+    /// <summary>
+    /// The slot with this node's own name is not created, because a node does not stream from itself.
+    /// </summary>
     [Fact]
     public void Named_like_a_member_are_that_members()
     {
@@ -128,7 +130,10 @@ public class Permanent_slots
         );
     }
 
-    /// <summary>It needs a rewind, or a setting must be mended: then it may lead again, and subscribers look for their slots.</summary>
+    /// <summary>
+    /// The replica can become leader again after a rewind or a corrected setting, and subscribers then need their
+    /// slots.
+    /// </summary>
     [Fact]
     public void Stay_on_a_replica_that_must_not_lead_just_now()
     {
@@ -143,7 +148,11 @@ public class Permanent_slots
     {
         var refused = Wanted(Given.Replica()).State(s => s.After(new SlotsRefused(["cdc"])));
         Assert.Null(Trouble.Of(Wanted(Given.Replica())));
-        Assert.StartsWith("the logical slot cdc cannot be made here", Trouble.Of(refused), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "the logical slot cdc cannot be created on this member",
+            Trouble.Of(refused),
+            StringComparison.Ordinal
+        );
         Assert.Null(Trouble.Of(refused.Copy().Slots(Logical("cdc"))));
         Assert.Null(Trouble.Of(refused.Copy().Settings(s => s with { PermanentSlots = [] })));
     }
@@ -164,7 +173,7 @@ public class Permanent_slots
         );
         Assert.Empty(Logical(Wanted(Given.Primary()), synced));
 
-        // What a former primary has left under the name is in PostgreSQL's way.
+        // A slot left from the server's time as primary blocks PostgreSQL's slot synchronization.
         Assert.Contains(
             new SlotChange.Drop("cdc"),
             Changes(Given.Replica(), synced with { BlocksSynchronization = true })
@@ -207,12 +216,12 @@ public class Permanent_slots
     private static IEnumerable<SlotChange> Changes(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().Slots(present);
-        return SlotsDuty.Changes(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!); // given
+        return SlotsDuty.Changes(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
     }
 
     private static IEnumerable<SlotChange> Logical(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().Slots(present);
-        return LogicalSlotKeeper.Changes(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!); // given
+        return LogicalSlotKeeper.Changes(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
     }
 }

@@ -6,7 +6,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.LogicalSlotExamples;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>Which copies of logical slots count as usable, and which slots as lost.</summary>
+/// <summary>Tests which copies of logical slots count as usable, and which slots count as lost.</summary>
 public class SlotCopiesTests
 {
     private const int Pid = 4711;
@@ -60,7 +60,7 @@ public class SlotCopiesTests
         Assert.Null(Trouble.Of(replica));
         var failed = new SlotCopiesVerified(Pid, []) { Failed = ["cdc"] };
         var trouble = Trouble.Of(replica.State(state => state.After(failed)));
-        Assert.StartsWith("its copy of the logical slot cdc is not usable", trouble, StringComparison.Ordinal);
+        Assert.StartsWith("the copy of the logical slot cdc is not usable", trouble, StringComparison.Ordinal);
     }
 
     [Fact]

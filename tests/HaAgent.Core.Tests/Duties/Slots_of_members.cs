@@ -10,7 +10,7 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>A slot keeps WAL for whoever may need it, and nothing for anybody else.</summary>
+/// <summary>Member slots retain WAL for every member that may need it, and no more than that.</summary>
 public class Slots_of_members
 {
     private static readonly Lsn Old = new(0x3000000);
@@ -29,7 +29,9 @@ public class Slots_of_members
             Changes(Told(Given.Replica(), ("a", 0x5000000), ("c", 0x4000000)), Slot("a"), Slot("c"))
         );
 
-    /// <summary>It would not move at all under constant writing, where the leader is always ahead.</summary>
+    /// <summary>
+    /// Under constant writes the leader is always ahead, so waiting for its position would never advance the slot.
+    /// </summary>
     [Fact]
     public void Go_as_far_as_this_replica_has_replayed() =>
         Assert.Equal(
@@ -37,7 +39,7 @@ public class Slots_of_members
             Changes(Told(Given.Replica(), ("a", 0x9000000), ("c", 0x3000000)), Slot("a"), Slot("c"))
         );
 
-    /// <summary>Older leaders write no slots into <c>/status</c>.</summary>
+    /// <summary>Older Patroni leaders write no slot positions to <c>/status</c>.</summary>
     [Fact]
     public void Follow_the_members_own_records_where_the_leader_tells_nothing() =>
         Assert.Equal(
@@ -77,7 +79,9 @@ public class Slots_of_members
         );
     }
 
-    /// <summary>With <c>hot_standby_feedback</c> it would hold back VACUUM in the whole cluster for ever.</summary>
+    /// <summary>
+    /// With <c>hot_standby_feedback</c>, a leftover <c>xmin</c> would block VACUUM in the whole cluster forever.
+    /// </summary>
     [Fact]
     public void Are_made_anew_when_they_hold_old_row_versions_for_somebody_who_streams_from_another()
     {
@@ -85,7 +89,9 @@ public class Slots_of_members
         Assert.Equal(anew, Changes(Given.Replica(), Slot("a", Given.Here), Slot("c") with { HasXmin = true }));
         Assert.Equal(anew, Changes(Given.Replica().Paused(), Slot("a", Given.Here), Slot("c") with { HasXmin = true }));
         Assert.Equal(anew, Changes(Cascading(Given.Primary()), Slot("b"), Slot("c") with { HasXmin = true }));
-        Assert.Empty(Changes(Given.Replica().NobodyLeads(), Slot("a", Given.Here), Slot("c") with { HasXmin = true })); // who streams from whom is open
+
+        // Without a leader, the replication topology is unknown.
+        Assert.Empty(Changes(Given.Replica().NobodyLeads(), Slot("a", Given.Here), Slot("c") with { HasXmin = true }));
         Assert.Empty(Changes(Given.Replica(), Slot("a", Given.Here), Slot("c") with { HasXmin = true, Active = true }));
     }
 
@@ -95,11 +101,11 @@ public class Slots_of_members
         var view = Given.Replica().Store(c => c with { Status = c.Status with { RetainSlots = ["a", "b", "gone"] } });
         SlotReading[] present = [Slot("a", Given.Here), Slot("c", Given.Here)];
         Assert.Empty(Changes(view, [.. present, Slot("gone")]));
-        Assert.Equal([new SlotChange.CreatePhysical("gone")], Changes(view, present)); // it may lead next
+        Assert.Equal([new SlotChange.CreatePhysical("gone")], Changes(view, present)); // in case of a promotion
         Assert.Equal([new SlotChange.Drop("gone")], Changes(Given.Replica(), [.. present, Slot("gone")]));
     }
 
-    /// <summary>The list is the leader's. Whoever led before would keep to its own for ever.</summary>
+    /// <summary>Only the leader maintains the list. A former leader's copy would never be updated.</summary>
     [Fact]
     public void Of_members_that_are_gone_are_not_remembered_by_a_former_leader()
     {
@@ -160,7 +166,9 @@ public class Slots_of_members
         Assert.Empty(Changes(Given.Replica().NobodyLeads(), present));
     }
 
-    /// <summary>An outage of the store may last for hours, and fill the disks of all members.</summary>
+    /// <summary>
+    /// A DCS outage may last for hours, and slots that do not advance would fill the disks of all members.
+    /// </summary>
     [Fact]
     public void Move_without_the_store_with_what_the_members_tell_in_failsafe_mode()
     {
@@ -171,7 +179,7 @@ public class Slots_of_members
                 KeyValuePair.Create("barman", Given.Here),
             ])
         );
-        SlotReading[] present = [Slot("a"), Slot("c"), Slot("barman")]; // the last one is somebody's own, on each server
+        SlotReading[] present = [Slot("a"), Slot("c"), Slot("barman")]; // barman is not managed by the agent
         var replica = Given.Replica().StoreSilent().Slots(present);
         Assert.Null(SlotsDuty.Due(replica));
         Assert.Equal(
@@ -182,7 +190,7 @@ public class Slots_of_members
             SlotsDuty.Due(replica.Copy().Slots(Slot("a") with { Active = true }, Slot("c") with { HasXmin = true }))
         );
 
-        // The leader alone is cut off: the store answers here, and its positions are as old as the lease that has ended.
+        // Only the leader is cut off. This node can read the DCS, but the positions there are stale.
         var promise = new Promise(new("a"), Given.Now, Given.Now + TimeSpan.FromSeconds(20));
         var witness = Given
             .Replica()
@@ -246,6 +254,6 @@ public class Slots_of_members
     private static IEnumerable<SlotChange> Changes(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().Slots(present);
-        return SlotsDuty.Changes(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!); // given
+        return SlotsDuty.Changes(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
     }
 }

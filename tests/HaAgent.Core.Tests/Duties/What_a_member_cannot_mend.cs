@@ -10,19 +10,19 @@ public class What_a_member_cannot_mend
 {
     private static readonly JobSpec.BaseBackup Copy = new(new(new("a"), "postgres://a"), SourceLeads: true);
 
-    /// <summary>Everybody may read the record, and a program may have printed a password.</summary>
+    /// <summary>The member record is public, and a command's output may contain a password.</summary>
     [Fact]
     public void Is_published_without_the_words_of_any_program()
     {
         Assert.Contains(
-            "\"trouble\":\"no copy of the cluster could be made in 2 tries: the log of this member says why\"",
+            "\"trouble\":\"replica creation failed after 2 attempts; see the member's log\"",
             MemberRecordDuty.Json(Failing(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
             StringComparison.Ordinal
         );
         var stopped = Given
             .Stopped()
             .State(s => s.With(new() { StartFailed = new(Given.Now, AsPrimary: false, "password=secret") }));
-        Assert.Equal("PostgreSQL does not start: the log of this member says why", Trouble.Of(stopped));
+        Assert.Equal("PostgreSQL does not start; see the member's log", Trouble.Of(stopped));
         Assert.Null(Trouble.Of(Given.Replica()));
         Assert.Null(Trouble.Of(Given.EmptyDirectory()));
     }
@@ -30,7 +30,7 @@ public class What_a_member_cannot_mend
     [Fact]
     public void Includes_a_rewind_that_does_not_begin() =>
         Assert.StartsWith(
-            "its data could not yet be brought back",
+            "the data directory could not be rewound",
             Trouble.Of(
                 Given
                     .Stopped()
@@ -45,7 +45,7 @@ public class What_a_member_cannot_mend
     {
         var diverged = Given.Replica().State(s => s.With(new() { Rewind = RewindState.Needed }));
         Assert.StartsWith(
-            "its data has left the history of the leader",
+            "the timeline has diverged from the leader",
             Trouble.Of(diverged.Copy().Settings(s => s with { UsePgRewind = false })),
             StringComparison.Ordinal
         );
@@ -59,7 +59,7 @@ public class What_a_member_cannot_mend
             .Replica()
             .State(s => s.With(new() { Rewind = RewindState.Failed }))
             .Settings(s => s with { UsePgRewind = true });
-        Assert.StartsWith("pg_rewind has failed", Trouble.Of(failed), StringComparison.Ordinal);
+        Assert.StartsWith("pg_rewind failed", Trouble.Of(failed), StringComparison.Ordinal);
         Assert.Equal(PostgresState.Diverged, PublishedState.State(failed));
 
         var proven = new Lineage().Compared(new(new("a"), new(2), new(2)), hasLeft: true).Broken();
@@ -100,7 +100,7 @@ public class What_a_member_cannot_mend
     public void Is_tried_again_after_a_wait_that_doubles_up_to_ten_minutes()
     {
         var waits = Enumerable.Range(1, 9).Select(count => NewCopy.NextAt(Failing(count)) - Given.Now);
-        Assert.Equal([10, 20, 40, 80, 160, 320, 600, 600, 600], waits.Select(wait => wait!.Value.TotalSeconds)); // there was a failure
+        Assert.Equal([10, 20, 40, 80, 160, 320, 600, 600, 600], waits.Select(wait => wait!.Value.TotalSeconds));
     }
 
     [Theory]
@@ -109,12 +109,12 @@ public class What_a_member_cannot_mend
     public void Is_tried_soon_when_the_last_try_has_cost_little(int tookSeconds, int waitSeconds) =>
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(waitSeconds), NewCopy.NextAt(Failing(7, tookSeconds)));
 
-    /// <summary>A disk was full for a while, and then the source died during a copy.</summary>
+    /// <summary>Scenario: a disk was full for a while, and then the source crashed during a base backup.</summary>
     [Fact]
     public void Does_not_wait_longer_for_earlier_tries_that_cost_nothing() =>
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(20), NewCopy.NextAt(FailingAfter([0, 0, 0, 0, 0, 0, 0, 19])));
 
-    /// <summary>Each copy makes the source crash, so the try after it is refused.</summary>
+    /// <summary>Scenario: each base backup crashes the source, so the next attempt fails immediately.</summary>
     [Fact]
     public void Does_not_forget_costly_tries_after_one_that_cost_nothing() =>
         Assert.Equal(
@@ -156,7 +156,7 @@ public class What_a_member_cannot_mend
     private static NodeView Failing(int count, int afterSeconds = 3600) =>
         FailingAfter(Enumerable.Repeat(afterSeconds, count));
 
-    /// <param name="seconds">What each try took.</param>
+    /// <summary>Returns the view after failed attempts with the given durations.</summary>
     private static NodeView FailingAfter(IEnumerable<int> seconds)
     {
         var loopWait = Given.EmptyDirectory().Build().Settings.LoopWait;

@@ -5,7 +5,10 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>It may be the same timeline, or one that began elsewhere. The leader's WAL would be written over that by which this can be told.</summary>
+/// <summary>
+/// A replica and its leader have the same timeline ID, but may have different timelines. Streaming would overwrite the
+/// WAL that is needed to detect that.
+/// </summary>
 public class What_a_replica_is_told_whose_leader_has_a_timeline_of_the_same_number
 {
     [Fact]
@@ -15,7 +18,7 @@ public class What_a_replica_is_told_whose_leader_has_a_timeline_of_the_same_numb
         Assert.Equal("a", Follows(Replica().State(s => s.With(new() { Rewind = RewindState.Idle }))));
     }
 
-    /// <summary>The leader may refuse the login for ever, and most replicas are well.</summary>
+    /// <summary>The leader may reject the login permanently, and most replicas have not diverged.</summary>
     [Fact]
     public void Is_to_follow_when_the_comparison_has_failed() =>
         Assert.Equal("a", Follows(Replica().State(s => s.With(new() { RepairFailedAt = Given.Now }))));

@@ -26,7 +26,7 @@ public class What_a_running_server_is_told
     public void Is_only_what_differs_after_a_start_that_has_read_everything() =>
         Assert.False(Due(Given.Primary())!.Plan.Force);
 
-    /// <summary>The agent before may have written files, and have been killed before it could tell.</summary>
+    /// <summary>The previous agent may have been killed between writing the files and reloading the server.</summary>
     [Fact]
     public void Is_a_reload_by_an_agent_that_found_it_running() =>
         Assert.True(Due(Given.Primary().State(s => s.With(new() { ReloadsTold = null })))!.Plan.Force);
@@ -41,7 +41,9 @@ public class What_a_running_server_is_told
         Assert.Equal(3, After.Readings(stopped).Server.ReloadsTold);
     }
 
-    /// <summary>The second of two switchovers in a row: it was started as a replica a moment ago, and has to stream up to the leader's last byte.</summary>
+    /// <summary>
+    /// In the second of two consecutive switchovers, the candidate has only just started and must still catch up.
+    /// </summary>
     [Fact]
     public void Lets_a_candidate_go_on_streaming_that_has_just_started()
     {
@@ -72,7 +74,7 @@ public class What_a_running_server_is_told
         );
     }
 
-    /// <summary>Its member key, and its part in an election, hang on a session that is kept alive in the same round of upkeep.</summary>
+    /// <summary>The member's session is renewed in the same housekeeping round as the configuration.</summary>
     [Fact]
     public void Does_not_cost_the_members_session_when_it_hangs_over_it()
     {
@@ -85,10 +87,12 @@ public class What_a_running_server_is_told
             new RunningPrimary(time) { HangsOverConfiguration = true },
             new NoPeers(),
             new Announcer(new ScriptsThatListen(), new FixedSettings(HaSettings.Default), node),
-            node,
-            new Background(wake, new(time, NullLogger.Instance)),
-            time,
-            NullLogger.Instance
+            new LoopServices(
+                node,
+                new Background(wake, new FaultBarrier(time, NullLogger.Instance)),
+                time,
+                NullLogger.Instance
+            )
         );
         NodeView view = Given.Replica();
 

@@ -7,7 +7,7 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>Beside leading: it is a replica to PostgreSQL, and the source of WAL to its cluster.</summary>
+/// <summary>A standby leader runs in recovery, and is the source of WAL for the other members.</summary>
 public class What_a_standby_leader_does
 {
     [Fact]
@@ -34,7 +34,10 @@ public class What_a_standby_leader_does
         Assert.Equal(PostgresRole.StandbyLeader, PublishedState.Role(view));
     }
 
-    /// <summary>After the cluster is promoted again they would bind an election to members that have no more than others.</summary>
+    /// <summary>
+    /// After a later promotion, a stale <c>/sync</c> would restrict elections to members that have no more WAL than the
+    /// others.
+    /// </summary>
     [Fact]
     public void Is_to_end_what_was_promised_of_synchronous_commits()
     {

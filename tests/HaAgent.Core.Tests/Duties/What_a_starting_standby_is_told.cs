@@ -4,7 +4,10 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Duties;
 
-/// <summary>It may have been started when nobody could tell whom to follow, and take no connection before it has that node's WAL.</summary>
+/// <summary>
+/// A standby may have been started without an upstream server, and may need the leader's WAL before it accepts
+/// connections.
+/// </summary>
 public class What_a_starting_standby_is_told
 {
     private static readonly Upstream Leader = new(new("a"), "postgres://10.0.0.1:5432/a");
@@ -49,11 +52,11 @@ public class What_a_starting_standby_is_told
         var duty = Due(Given.Replica().State(s => s.With(new() { Applied = told })));
 
         Assert.Equal(new ApplyPlan(IsPrimary: false, Leader, Force: false, Starting: false), duty?.Plan);
-        Assert.Null(Due(Given.Replica().State(s => s.With(new() { Applied = duty!.Applied })))); // asserted just now
+        Assert.Null(Due(Given.Replica().State(s => s.With(new() { Applied = duty!.Applied }))));
     }
 
     [Fact]
-    public void Is_nothing_while_it_is_not_known_who_leads() // S6
+    public void Is_nothing_while_it_is_not_known_who_leads()
     {
         Assert.Null(Due(Starting().NobodyLeads()));
         Assert.Null(Due(Starting().StoreSilent()));
@@ -73,7 +76,7 @@ public class What_a_starting_standby_is_told
     }
 
     [Fact]
-    public void Is_nothing_when_it_may_be_promoting() // S1: it would be told to follow in the middle of it
+    public void Is_nothing_when_it_may_be_promoting()
     {
         Assert.Null(Due(Starting().State(s => s.With(new() { MayBePromoting = true }))));
         Assert.Null(Due(Starting().State(s => s.With(new() { PromoteIssued = true }))));
@@ -84,7 +87,7 @@ public class What_a_starting_standby_is_told
         Assert.Null(Due(Starting().State(s => s.With(new() { LocalRole = LocalRole.Primary }))));
 
     [Fact]
-    public void Is_nothing_when_no_signal_file_says_that_it_is_a_standby() // S6
+    public void Is_nothing_when_no_signal_file_says_that_it_is_a_standby()
     {
         Assert.Null(
             Due(
@@ -134,13 +137,13 @@ public class What_a_starting_standby_is_told
         );
     }
 
-    /// <summary>Whom the start was told to follow may have gone since.</summary>
+    /// <summary>The upstream server that the start job was given may have failed since.</summary>
     [Fact]
     public void Comes_while_the_start_itself_is_waited_for() =>
         Assert.NotNull(Due(Starting().Job(new JobSpec.StartReplica(null, default, ""))));
 
     [Fact]
-    public void Is_nothing_when_it_is_silent_for_another_reason_or_not_there() // S6
+    public void Is_nothing_when_it_is_silent_for_another_reason_or_not_there()
     {
         Assert.Null(Due(Starting().NotAnswering()));
         Assert.Null(Due(Given.Stopped()));
@@ -148,7 +151,7 @@ public class What_a_starting_standby_is_told
 
     private static Given Starting() => Given.Replica().StartingUp();
 
-    private static Given Told(Given given) => given.State(s => s.With(new() { Applied = Due(given)!.Applied })); // a duty as long as it is starting
+    private static Given Told(Given given) => given.State(s => s.With(new() { Applied = Due(given)!.Applied }));
 
     private static Duty.Apply? Due(NodeView view) => (Duty.Apply?)ConfigurationDuty.Due(view);
 }

@@ -36,7 +36,7 @@ internal sealed class ObservedNode
     public ObservedNode WithDirectory(Func<DataDirectory.Initialized, DataDirectory.Initialized> change) =>
         Observe(given => given.Directory(change(given.Build().Directory()!)), seconds: 0);
 
-    /// <summary>A new probe of the running server.</summary>
+    /// <summary>Applies a new probe of the running server.</summary>
     public ObservedNode Probe(Func<SqlReading.Answered, SqlReading.Answered> change, int seconds = 1) =>
         Observe(
             given =>
@@ -53,7 +53,7 @@ internal sealed class ObservedNode
 
     public ObservedNode FlushTo(ulong lsn) => Probe(sql => sql with { Flushed = new(lsn) });
 
-    /// <summary>The server has stopped, and its WAL ends here.</summary>
+    /// <summary>Stops the server, with its WAL ending at the given position.</summary>
     public ObservedNode StopAt(ulong lsn, uint timeline = 1) =>
         Observe(given =>
             given.With(v =>
@@ -68,7 +68,7 @@ internal sealed class ObservedNode
             )
         );
 
-    /// <summary>A new agent starts with the record that this one saved.</summary>
+    /// <summary>Restarts the agent with the node record that it saved.</summary>
     public ObservedNode RestartAgent(Func<Given, Given> meanwhile) =>
         Observe(given => meanwhile(given).State(state => new NodeState().After(new RecordLoaded(state.Data.Record))));
 }

@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Node;
+using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Evidence;
@@ -32,7 +33,7 @@ public class StandbyTrustTests
         var node = StrictPrimary().Probe(sql => sql with { WalSenders = [.. Impostors[kind]] });
         Assert.Contains("application_name b", node.View.State.Replication.Distrusted.Problem, StringComparison.Ordinal);
 
-        // It may have acknowledged commits, even if it is gone by now.
+        // The other client may have acknowledged commits, even though it has disconnected.
         AssertEmptiesSync(node.Probe(sql => sql with { WalSenders = [Member] }));
     }
 
@@ -62,7 +63,7 @@ public class StandbyTrustTests
             Members = cluster.Members.SetItem(1, change(cluster.Members[1])),
         };
 
-    /// <summary>The primary a, with b as its synchronous standby in a steady state.</summary>
+    /// <summary>Returns primary <c>a</c> in a steady state, with <c>b</c> as its synchronous standby.</summary>
     private static ObservedNode StrictPrimary()
     {
         var given = Given
@@ -70,10 +71,7 @@ public class StandbyTrustTests
             .Synchronous(0, "b")
             .Settings(s => s with { Sync = s.Sync with { IsStrict = true } })
             .Slots(new SlotReading("b", IsPhysical: true, Active: true, Given.Here, default, false, null, null, false))
-            .State(s =>
-                s.After(new Core.Replication.SyncStepBegan(null, "b"))
-                    .After(new Core.Replication.SyncStepEnded(IsWritten: false, Given.Now))
-            );
+            .State(s => s.After(new SyncStepBegan(null, "b")).After(new SyncStepEnded(IsWritten: false, Given.Now)));
         return new ObservedNode(given)
             .Probe(sql => sql with { SynchronousStandbyNames = "b", CheckpointerWaits = true, WalSenders = [Member] })
             .Probe(sql => sql);

@@ -71,6 +71,6 @@ public class A_before_stop_script
     private static async Task<StepResult> UntilCalledOff(CancellationToken calledOff)
     {
         await Task.Delay(Timeout.InfiniteTimeSpan, calledOff);
-        throw new InvalidOperationException("nothing ends this wait but its token");
+        throw new InvalidOperationException("only cancellation can end this wait");
     }
 }

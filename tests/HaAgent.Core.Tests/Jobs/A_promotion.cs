@@ -21,13 +21,13 @@ public class A_promotion
             server
         );
         var result = await steps.PromoteAsync(new(default, Instant.Never), _ => { }, CancellationToken.None);
-        Assert.Contains("replay had halted", Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
+        Assert.Contains("replay was paused", Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
         Assert.Equal([StopMode.Immediate], server.Signals);
     }
 
-    /// <summary>Its first clients could be told of commits that no standby has.</summary>
+    /// <summary>Otherwise the new primary could acknowledge commits that no standby has.</summary>
     [Fact]
-    public async Task Is_not_begun_before_its_commits_wait_for_standbys() // S4
+    public async Task Is_not_begun_before_its_commits_wait_for_standbys()
     {
         var server = new StoppingServer(null);
         var steps = new JobSteps(
@@ -40,11 +40,11 @@ public class A_promotion
             _ => { },
             CancellationToken.None
         );
-        Assert.Equal(new JobResult.Failed("not in force"), result);
+        Assert.Equal(new JobResult.Failed("not in effect"), result);
     }
 
     [Fact]
-    public void That_failed_with_the_end_of_the_server_leaves_the_key_to_others_and_then_starts_a_replica() // L1
+    public void That_failed_with_the_end_of_the_server_leaves_the_key_to_others_and_then_starts_a_replica()
     {
         var ended = Given
             .Stopped()

@@ -6,7 +6,9 @@ using HaAgent.Core.Tests.Loop;
 
 namespace HaAgent.Core.Tests.Jobs;
 
-/// <summary>It has written its shutdown checkpoint, and an archive_command or a replica keeps its postmaster.</summary>
+/// <summary>
+/// The server has written its shutdown checkpoint, but the archiver or a WAL sender keeps the postmaster running.
+/// </summary>
 public class A_server_whose_last_processes_linger
 {
     private static readonly JobSpec.Stop Linger = new("", IsDown: true);

@@ -17,7 +17,7 @@ public class A_stop_for_a_hand_over
         Manual: false,
         new(99)
     );
-    private static readonly JobResult.Failed NotClean = new("was ended at once");
+    private static readonly JobResult.Failed NotClean = new("was shut down in immediate mode");
 
     [Fact]
     public async Task Tells_every_10_seconds_how_long_it_takes_and_what_it_waits_for()
@@ -36,7 +36,9 @@ public class A_stop_for_a_hand_over
         Assert.Equal([StopMode.Fast], server.Signals);
     }
 
-    /// <summary>When the agent ends, a replica leads afterwards without what it was not sent.</summary>
+    /// <summary>
+    /// When the agent shuts down, a replica takes over even if it lacks WAL, so its WAL sender must keep running.
+    /// </summary>
     [Theory]
     [InlineData(false, true)]
     [InlineData(true, false)]
@@ -55,7 +57,7 @@ public class A_stop_for_a_hand_over
             await server.StopAsync(ForSwitchover with { Limit = TimeSpan.FromSeconds(25) })
         );
         Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
-        Assert.Equal(TimeSpan.FromSeconds(25.2), server.Took); // a last look whether it was clean after all
+        Assert.Equal(TimeSpan.FromSeconds(25.2), server.Took); // includes the final check for a clean shutdown
     }
 
     [Fact]
@@ -112,14 +114,14 @@ public class A_stop_for_a_hand_over
             .Decided<Decision.ReleaseLease>();
 
     [Fact]
-    public void That_was_not_clean_and_outlived_the_lease_starts_nothing_as_primary() // S3
+    public void That_was_not_clean_and_outlived_the_lease_starts_nothing_as_primary()
     {
         var given = Stopped(ForSwitchover).WithLease(TimeSpan.FromSeconds(30)).NobodyLeads();
         var started = given.State(_ => After.Readings(given)).Decided<Decision.StartJob>().Job;
         Assert.IsType<JobSpec.StartReplica>(started);
     }
 
-    /// <summary>The old primary as the stop left it, with a lease that was confirmed at this moment.</summary>
+    /// <summary>Returns the old primary after an unclean shutdown, with a lease that was just renewed.</summary>
     private static Given Stopped(JobSpec.StopForHandOver stop) =>
         Given
             .Stopped("a")
@@ -129,9 +131,9 @@ public class A_stop_for_a_hand_over
                     Given.SystemId,
                     ControlState.InProduction,
                     new(new(1), Given.Here),
-                    false,
-                    false,
-                    false
+                    HasStandbySignal: false,
+                    HasBackupLabel: false,
+                    Unfinished: false
                 )
                 {
                     WalEnd = new(new(1), Given.Here),

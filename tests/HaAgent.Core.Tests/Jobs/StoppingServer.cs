@@ -5,8 +5,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Jobs;
 
-/// <summary>A primary that is told to stop, on a clock that moves only while somebody waits for it.</summary>
-/// <param name="shutsDownAfter">How long an orderly stop takes; null: for ever.</param>
+/// <summary>
+/// A fake server for shutdown tests. It is also a clock, which advances only while a caller waits for the server.
+/// </summary>
+/// <param name="shutsDownAfter">How long a fast shutdown takes; null if it never finishes.</param>
 internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, IPostgresServer
 {
     private Instant _now = Given.Now;
@@ -16,7 +18,9 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
 
     public List<StopMode> Signals { get; } = [];
 
-    /// <summary>A standby whose replay PostgreSQL has halted: it takes the order to promote, and nothing follows.</summary>
+    /// <summary>
+    /// Simulates a standby whose replay PostgreSQL has paused. It accepts a promotion, but never completes it.
+    /// </summary>
     public bool IsHaltedStandby { get; init; }
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -67,17 +71,17 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
     {
         var downAt = shutsDownAfter is { } takes ? _stopBegan + takes : Instant.Never;
         _now = Instant.Max(_now, Instant.Min(downAt, notAfter));
-        Assert.True(_now < Given.Now + TimeSpan.FromDays(1), "nobody waits for a day");
+        Assert.True(_now < Given.Now + TimeSpan.FromDays(1), "the job has waited for more than a day");
         return Task.FromResult(states.Contains(ControlState.ShutDown) && downAt <= _now);
     }
 
-    /// <summary>What it says that it waits for, one after the other; the last one for ever.</summary>
+    /// <summary>The successive descriptions of what the shutdown is waiting for. The last one repeats.</summary>
     public Queue<string> WaitsFor { get; } = new(["the shutdown checkpoint"]);
 
     public Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop) =>
         Task.FromResult(WaitsFor.Count > 1 ? WaitsFor.Dequeue() : WaitsFor.Peek());
 
-    /// <summary>It was told to end its connections to replicas that take nothing any more.</summary>
+    /// <summary>Whether the hung WAL senders were terminated.</summary>
     public bool GaveUpOnReplicas { get; private set; }
 
     public Task EndHungWalSendersAsync(CancellationToken stop)
@@ -132,7 +136,7 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
         throw NotAsked();
 
     public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) =>
-        Task.FromResult(StepResult.Failed("not in force"));
+        Task.FromResult(StepResult.Failed("not in effect"));
 
     public Task<LeaderSlots> AskSlotsAsync(
         Upstream leader,
@@ -156,5 +160,5 @@ internal sealed class StoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, I
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop) => throw NotAsked();
 
-    private static NotSupportedException NotAsked() => new("A stop asks for nothing of the kind.");
+    private static NotSupportedException NotAsked() => new("A shutdown job is not expected to call this method.");
 }

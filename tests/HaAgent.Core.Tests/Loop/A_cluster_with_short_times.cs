@@ -3,7 +3,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>The real loop of a leader whose cluster asks for 5, 1 and 1 s, in virtual time.</summary>
+/// <summary>Runs the HA loop in virtual time as the leader of a cluster configured with short timing.</summary>
 public class A_cluster_with_short_times
 {
     private const string Asked = """{"ttl":5,"loop_wait":1,"retry_timeout":1}""";
@@ -38,7 +38,7 @@ public class A_cluster_with_short_times
         using var node = Lowered();
         Assert.Contains("for 200 s", Assert.Single(node.Log.Of(1021)), StringComparison.Ordinal);
         Assert.Contains(
-            "ttl=5, loop_wait=1, retry_timeout=1 is in force",
+            "ttl=5, loop_wait=1, retry_timeout=1 is now in effect",
             Assert.Single(node.Log.Of(1023)),
             StringComparison.Ordinal
         );
@@ -73,7 +73,11 @@ public class A_cluster_with_short_times
         using var node = Lowered();
         node.Time.Run(TimeSpan.FromMinutes(10), () => node.Store.Join(Peer));
         var line = Assert.Single(node.Log.Of(1020));
-        Assert.StartsWith("Warning 1020: ttl=5, loop_wait=1, retry_timeout=1 ", line, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "Warning 1020: Cannot use ttl=5, loop_wait=1, retry_timeout=1,",
+            line,
+            StringComparison.Ordinal
+        );
         Assert.Contains(" p ", line, StringComparison.Ordinal);
         Assert.EndsWith("Using ttl=20, loop_wait=1, retry_timeout=3", line, StringComparison.Ordinal);
     }
@@ -85,7 +89,9 @@ public class A_cluster_with_short_times
             new Timing(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1)),
             TimeSpan.FromSeconds(20)
         );
-        using var node = new VirtualNode("""{"ttl":15,"loop_wait":10,"retry_timeout":1}""").Started(); // a long loop_wait: the hour has few turns
+
+        // A long loop_wait keeps the number of iterations in the simulated hour small.
+        using var node = new VirtualNode("""{"ttl":15,"loop_wait":10,"retry_timeout":1}""").Started();
         node.Time.RunUntil(() => node.InForce == asked, Wait + TimeSpan.FromSeconds(15));
         node.Time.Run(TimeSpan.FromMinutes(1), () => node.Store.Join(Peer));
         node.Time.Run(TimeSpan.FromHours(1) + Wait - TimeSpan.FromSeconds(15), () => node.Store.Leave(Peer.Name));
@@ -104,7 +110,7 @@ public class A_cluster_with_short_times
             node.Store.KeyEnds - node.Server.EndedAt!.Value,
             TimeSpan.FromSeconds(1.3),
             TimeSpan.FromSeconds(1.4)
-        ); // ends 5 s after, fenced 3.7 s
+        ); // the fence starts 3.7 s into the 5 s lease
     }
 
     [Fact]
@@ -112,14 +118,14 @@ public class A_cluster_with_short_times
     {
         using var node = new VirtualNode(Asked).Started();
         node.Time.RunUntil(() => node.InForce == Short, Wait + TimeSpan.FromSeconds(5));
-        node.Store.Weather = Weather.RepliesAreLost; // the request is under way
+        node.Store.Weather = Weather.RepliesAreLost; // the request is in flight
         node.Time.Run(TimeSpan.FromMilliseconds(100));
         Assert.Equal(5, node.Store.KeyTtl.TotalSeconds);
         node.Store.Weather = Weather.CutOff;
         node.Time.Run(TimeSpan.FromMinutes(1));
         Assert.True(
             node.Server.EndedAt < node.Store.KeyEnds,
-            $"ended at {node.Server.EndedAt}, its key at {node.Store.KeyEnds}"
+            $"stopped at {node.Server.EndedAt}, but the lease ended at {node.Store.KeyEnds}"
         );
     }
 

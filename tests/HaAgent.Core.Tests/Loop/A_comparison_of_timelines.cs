@@ -6,7 +6,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>A replica on another timeline than its leader finds out, once, whether it has left the leader's history.</summary>
+/// <summary>
+/// A replica on a different timeline than its leader runs one divergence check per leader and timeline.
+/// </summary>
 public class A_comparison_of_timelines
 {
     private static readonly NodeState Fresh = ((NodeView)Given.Replica()).State;
@@ -80,7 +82,7 @@ public class A_comparison_of_timelines
     }
 
     [Fact]
-    public void Is_not_forgotten_while_a_timeline_is_not_known() // S6
+    public void Is_not_forgotten_while_a_timeline_is_not_known()
     {
         var judged = Judged(Seen(Fresh, own: 1, published: 2), leaderTold: 2);
 
@@ -90,7 +92,7 @@ public class A_comparison_of_timelines
     }
 
     [Fact]
-    public void Is_not_due_while_a_timeline_is_not_known() // S6
+    public void Is_not_due_while_a_timeline_is_not_known()
     {
         Assert.Equal(RewindState.Idle, Seen(Fresh, own: 1, published: 0).Lineage.State);
         Assert.Equal(RewindState.Idle, Seen(Fresh, own: 0, published: 2).Lineage.State);
@@ -115,7 +117,10 @@ public class A_comparison_of_timelines
             Seen(Fresh.With(new() { Rewind = RewindState.Needed }), own: 1, published: 2).Lineage.State
         );
 
-    /// <summary>What failed may have been the tool. But two timelines of one number stream as if they were one.</summary>
+    /// <summary>
+    /// The rewind may have failed for a reason other than divergence. After a timeline collision, however, streaming
+    /// proves nothing.
+    /// </summary>
     [Theory]
     [InlineData(false, RewindState.CheckDue)]
     [InlineData(true, RewindState.Failed)]
@@ -130,7 +135,7 @@ public class A_comparison_of_timelines
         );
 
     [Fact]
-    public void That_told_nothing_stays_due() // S6
+    public void That_told_nothing_stays_due()
     {
         var facts = Facts(leaderTold: 2) with { Unknown = "the leader did not answer" };
 
@@ -140,14 +145,14 @@ public class A_comparison_of_timelines
         Assert.Equal(default, after.Lineage.Judged);
     }
 
-    /// <summary>After one look at the store; timeline 0 is one that is not known.</summary>
+    /// <summary>Returns the state after one observation. Timeline 0 means unknown.</summary>
     private static NodeState Seen(NodeState state, uint own, uint published, string leader = "a") =>
         After.Readings(On(own, published, leader).State(_ => state));
 
     private static Given On(uint own, uint published, string leader = "a") =>
         Given
             .Replica()
-            .With(v => v with { Postgres = v.Postgres with { Sql = v.Sql()! with { Timeline = new(own) } } }) // a replica answers
+            .With(v => v with { Postgres = v.Postgres with { Sql = v.Sql()! with { Timeline = new(own) } } })
             .Store(Publishing(leader, published))
             .LeadBy(leader);
 
@@ -165,7 +170,7 @@ public class A_comparison_of_timelines
                 ],
             };
 
-    /// <summary>After a comparison that found the same history.</summary>
+    /// <summary>Returns the state after a check that found no divergence.</summary>
     private static NodeState Judged(NodeState state, uint leaderTold) => Ended(state, Facts(leaderTold));
 
     private static NodeState Ended(NodeState state, DivergenceFacts facts) =>

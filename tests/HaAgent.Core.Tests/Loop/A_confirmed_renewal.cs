@@ -2,7 +2,7 @@ namespace HaAgent.Core.Tests.Loop;
 
 public class A_confirmed_renewal
 {
-    /// <summary>Whatever is decided on the strength of it may take its time: the guard must not fire for want of the news.</summary>
+    /// <summary>The next decision may be delayed, and the guard must not fire on a lease that was renewed.</summary>
     [Fact]
     public void Is_told_to_the_guard_before_anything_is_decided_on_it()
     {
@@ -10,7 +10,7 @@ public class A_confirmed_renewal
         var late = new List<string>();
         node.Board.Published += status =>
         {
-            // The guard's instant is 1.5 s before the end of the same lease.
+            // The guard's deadline is 1.5 s before the end of the lease.
             if (node.Guard.FiresAt + TimeSpan.FromSeconds(2) < status.LeaderUntil)
             {
                 late.Add($"{status.RuleId}: leader until {status.LeaderUntil}, guard fires at {node.Guard.FiresAt}");

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>The ladder's own part; what it does to real servers is tested end to end.</summary>
+/// <summary>Tests the escalation logic. The end-to-end tests cover its effect on real servers.</summary>
 public class A_fence
 {
     [Fact]

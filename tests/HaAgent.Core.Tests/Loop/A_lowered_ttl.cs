@@ -1,6 +1,9 @@
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>A shorter ttl puts the key on another lease, which may be known to the store and not to the agent (S1, S2).</summary>
+/// <summary>
+/// Lowering <c>ttl</c> moves the leader key to a shorter lease. The agent must fence in time even if it never gets the
+/// response.
+/// </summary>
 public class A_lowered_ttl
 {
     private const string Long = """{"ttl":120,"loop_wait":10,"retry_timeout":10}""";
@@ -30,15 +33,17 @@ public class A_lowered_ttl
         node.Time.Run(TimeSpan.FromMinutes(3));
         Assert.True(
             node.Server.EndedAt < node.Store.KeyEnds,
-            $"ended at {node.Server.EndedAt}, its key at {node.Store.KeyEnds}"
+            $"stopped at {node.Server.EndedAt}, but the lease ended at {node.Store.KeyEnds}"
         );
     }
 
     [Fact]
-    public void Arms_the_guard_before_the_key_can_move() // the agent may be frozen at any line
+    public void Arms_the_guard_before_the_key_can_move() // the agent may freeze at any point
     {
         using var node = new VirtualNode(Long).Started();
-        node.Time.Run(TimeSpan.FromMilliseconds(1), () => node.Store.Write(Shorter)); // nothing has arrived at the store yet
+
+        // After 1 ms, no request has reached the DCS yet.
+        node.Time.Run(TimeSpan.FromMilliseconds(1), () => node.Store.Write(Shorter));
         Assert.Equal(120, node.Store.KeyTtl.TotalSeconds);
         Assert.True(
             node.Guard.FiresAt < node.Time.Now + TimeSpan.FromSeconds(30),

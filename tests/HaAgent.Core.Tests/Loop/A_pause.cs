@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>The whole loop under pause, over a primary that goes on whatever becomes of its lease.</summary>
+/// <summary>Runs the HA loop in pause mode, where the primary keeps running whatever happens to its lease.</summary>
 public class A_pause
 {
     private const string Paused = """{"ttl":30,"loop_wait":10,"retry_timeout":10,"pause":true}""";
@@ -15,7 +15,7 @@ public class A_pause
 
         node.Store.Weather = Weather.Fair;
         node.Time.Run(TimeSpan.FromSeconds(30));
-        Assert.True(Leads(node), "it holds the key, and does not say so");
+        Assert.True(Leads(node), "the node holds the leader lock but does not report it");
         Assert.Null(node.Server.EndedAt);
     }
 
@@ -23,10 +23,10 @@ public class A_pause
     public void Lets_a_restarted_agent_confirm_the_lock_after_the_deadline_that_its_predecessor_left()
     {
         using var node = new VirtualNode(Paused, predecessorLeft: TimeSpan.FromSeconds(-1));
-        node.Store.LeadBy(VirtualNode.Self); // under a lease that the predecessor asked for
+        node.Store.LeadBy(VirtualNode.Self); // with the previous agent's lease
         node.Start();
         node.Time.Run(TimeSpan.FromSeconds(30));
-        Assert.Equal(30, node.Store.KeyTtl.TotalSeconds); // of a lease of its own
+        Assert.Equal(30, node.Store.KeyTtl.TotalSeconds); // the new agent's lease
         Assert.Null(node.Server.EndedAt);
     }
 

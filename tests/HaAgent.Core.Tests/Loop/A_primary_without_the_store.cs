@@ -4,7 +4,7 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary><c>failsafe_mode</c>, with the real loop: may a primary go on while etcd is silent?</summary>
+/// <summary>Runs the HA loop as a primary in <c>failsafe_mode</c> during a DCS outage.</summary>
 public class A_primary_without_the_store
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
@@ -35,8 +35,9 @@ public class A_primary_without_the_store
     {
         using var node = Leader();
         node.Members.Promise["b"] = Ttl;
-        Assert.InRange(EndOf(node), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(24)); // as without the mode
-        Assert.True(node.Members.Asked.Count > 1, "it asked only once");
+        // as without failsafe mode
+        Assert.InRange(EndOf(node), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(24));
+        Assert.True(node.Members.Asked.Count > 1, "the failsafe request was not retried");
     }
 
     [Fact]
@@ -47,10 +48,9 @@ public class A_primary_without_the_store
         var last = node.Members.Asked[^1].At;
         node.Members.Promise.Remove("c");
         node.Time.RunUntil(() => node.Server.EndedAt is not null, Ttl);
-        Assert.True(node.Server.EndedAt < last + Ttl, "it outlived the last promise");
+        Assert.True(node.Server.EndedAt < last + Ttl, "the primary outlived the last promise");
     }
 
-    /// <summary>From when the question left, not from when the last answer came.</summary>
     [Fact]
     public void Counts_on_no_more_than_the_shortest_promise_from_when_it_asked()
     {
@@ -131,7 +131,10 @@ public class A_primary_without_the_store
         Assert.Empty(node.Store.Failsafe!);
     }
 
-    /// <summary>The outage has ended all members' keys. If this leader were lost now, somebody must be able to lead.</summary>
+    /// <summary>
+    /// All member keys expired during the outage. If this leader failed now, a successor would still have to be on the
+    /// list.
+    /// </summary>
     [Fact]
     public void Takes_nobody_off_the_list_right_after_an_outage()
     {
@@ -154,7 +157,7 @@ public class A_primary_without_the_store
         return node;
     }
 
-    /// <summary>A leader whose members agree, and whose store has just fallen silent.</summary>
+    /// <summary>Returns a leader that has just lost the DCS and whose members acknowledge its requests.</summary>
     private static VirtualNode CutOff()
     {
         var node = Leader();
@@ -163,10 +166,10 @@ public class A_primary_without_the_store
         return node;
     }
 
-    /// <summary>How long after the store fell silent the server was ended.</summary>
+    /// <summary>Starts a DCS outage and returns the time until the server is fenced.</summary>
     private static TimeSpan EndOf(VirtualNode node)
     {
-        node.Time.Run(TimeSpan.FromSeconds(6)); // up to just after a renewal
+        node.Time.Run(TimeSpan.FromSeconds(6)); // until just after a renewal
         var from = node.Time.Now;
         node.Store.Weather = Weather.CutOff;
         node.Time.RunUntil(() => node.Server.EndedAt is not null, 2 * Ttl);

@@ -7,17 +7,17 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>The whole loop, over a PostgreSQL that the last agent left running as primary (S1, S2).</summary>
+/// <summary>Runs the HA loop with a primary that the previous agent process left running.</summary>
 public class A_restarted_agent
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
     private static readonly TimeSpan Short = TimeSpan.FromSeconds(1);
 
-    /// <summary>A fence that waits for this comes too late to be seen.</summary>
+    /// <summary>A timeout so long that a fence which waited for it would not happen during the test.</summary>
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan GivesUp = TimeSpan.FromMinutes(1);
 
-    /// <summary>An orderly end begins this long before the deadline, at which the guard would end it.</summary>
+    /// <summary>A fast shutdown begins this long before the lease guard's deadline.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 
     [Fact]
@@ -48,8 +48,8 @@ public class A_restarted_agent
     public void Leaves_the_primary_it_found_alone_until_the_deadline() =>
         Assert.Null(Run(isSilent: true, predecessor: null, retryTimeout: Long, givesUp: Short));
 
-    /// <summary>Runs the loop until the server was fenced.</summary>
-    /// <returns>When it was told to end; null: not until the loop was given up.</returns>
+    /// <summary>Runs the loop until the server is fenced.</summary>
+    /// <returns>When the server was signaled; null if that did not happen within the time limit.</returns>
     private static Instant? Run(bool isSilent, Instant? predecessor, TimeSpan retryTimeout, TimeSpan? givesUp = null)
     {
         var server = new RunningPrimary(Clock);
@@ -81,7 +81,7 @@ public class A_restarted_agent
             var ended = loop.RunAsync();
             await Task.WhenAny(ended, Task.Delay(givesUp ?? GivesUp, Clock));
             fencedAt = server.EndedAt;
-            loop.RequestShutdown(); // which stops what still runs
+            loop.RequestShutdown(); // also stops a server that is still running
             await ended;
         });
         return fencedAt;

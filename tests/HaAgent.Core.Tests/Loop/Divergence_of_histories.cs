@@ -31,7 +31,7 @@ public class Divergence_of_histories
         Assert.Equal(diverged, Divergence.Judge(Facts(1, lsn)));
 
     [Theory]
-    [InlineData(0x80, 0x100, false)] // the leader went on right behind the shutdown checkpoint
+    [InlineData(0x80, 0x100, false)] // the leader switched right after the shutdown checkpoint
     [InlineData(0x80, 0x90, false)] // an older copy of the data directory
     [InlineData(0x100, 0x120, true)]
     public void Of_a_primary_is_judged_by_the_end_of_its_shutdown_checkpoint(
@@ -41,12 +41,12 @@ public class Divergence_of_histories
     ) => Assert.Equal(diverged, Divergence.Judge(Facts(1, checkpoint, inRecovery: false, endOfCheckpoint: end)));
 
     [Fact]
-    public void Of_a_primary_is_not_known_when_the_end_of_its_checkpoint_could_not_be_told() => // S6
+    public void Of_a_primary_is_not_known_when_the_end_of_its_checkpoint_could_not_be_told() =>
         Assert.Null(Divergence.Judge(Facts(1, 0x80, inRecovery: false)));
 
     /// <summary>
-    /// Promoted by hand beside the leader and killed before its first checkpoint: its control file still names the leader's timeline as the one
-    /// on which it was primary.
+    /// Scenario: the server was promoted by hand and killed before its first checkpoint, so <c>pg_control</c> still
+    /// shows it as a primary on the leader's timeline.
     /// </summary>
     [Theory]
     [InlineData(2, true)]
@@ -59,7 +59,7 @@ public class Divergence_of_histories
         Assert.True(Divergence.Judge(Facts(1, 0x10) with { LeaderHistory = [] }));
 
     [Fact]
-    public void Cannot_be_told_without_the_facts() // S6
+    public void Cannot_be_told_without_the_facts()
     {
         Assert.Null(Divergence.Judge(Facts(1, 0x10) with { Unknown = "the leader did not answer" }));
         Assert.Null(Divergence.Judge(Facts(1, 0x10) with { LeaderInRecovery = true }));

@@ -50,14 +50,8 @@ public class FaultBarrierTests
         var wake = new WakeUp();
         var node = new LiveNode(new(VirtualNode.Self, "demo", "", "", null), wake);
         var background = new Background(wake, new(parts.Time, parts.Log));
-        var keeper = new SyncKeeper(
-            parts.Faults.Wrap<IDcs>(parts.Store),
-            parts.Server,
-            node,
-            background,
-            parts.Time,
-            parts.Log
-        );
+        var loop = new LoopServices(node, background, parts.Time, parts.Log);
+        var keeper = new SyncKeeper(parts.Faults.Wrap<IDcs>(parts.Store), parts.Server, loop);
         var turnedOff = Given.Primary().Synchronous(0, "b").Settings(s => s with { Sync = HaSettings.Default.Sync });
 
         parts.Time.Run(TimeSpan.FromMilliseconds(900), () => keeper.Start(turnedOff));

@@ -19,7 +19,7 @@ public class Lines_that_tools_look_for
     [Fact]
     public void Tell_once_that_the_store_cannot_be_reached()
     {
-        _known.Write(Given.Primary().StoreSilent(), Wait); // not joined yet: it may never have been there
+        _known.Write(Given.Primary().StoreSilent(), Wait); // not logged before the first contact
         Assert.Empty(_lines.All);
         var joined = Given.Primary().State(s => s.With(new() { HasJoined = true }));
         foreach (
@@ -40,7 +40,7 @@ public class Lines_that_tools_look_for
         _known.Write(
             view,
             new Decision.StartJob(
-                new JobSpec.StopForHandOver(new("b"), false, false, DcsVersion.Absent),
+                new JobSpec.StopForHandOver(new("b"), ForShutdown: false, Manual: false, DcsVersion.Absent),
                 new(ReasonId.HandingOver)
             )
         );
@@ -121,7 +121,7 @@ public class Lines_that_tools_look_for
             _known.Write(race, decision);
         }
 
-        _known.Write(Given.Replica(), Wait); // somebody leads
+        _known.Write(Given.Replica(), Wait); // the election ends
         _known.Write(race, preferred);
         const string Priority = "c has equally tolerable WAL position and priority 7, while this node has priority 2";
         Assert.Equal(["Wal position of c is ahead of my wal position", Priority, Priority], _lines.All);

@@ -5,18 +5,18 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>The other members as a leader without the store finds them; in an election nobody answers.</summary>
+/// <summary>Fake members that respond to failsafe requests. They are unreachable in elections.</summary>
 internal sealed class MembersWhoPromise(VirtualTime time) : IPeers
 {
     private readonly NoPeers _inElections = new();
 
-    /// <summary>What each says, by name. Who is missing here is silent.</summary>
+    /// <summary>The duration that each member promises, by name. A member without an entry does not respond.</summary>
     public Dictionary<string, TimeSpan> Promise { get; } = [];
 
-    /// <summary>How long each takes to say it.</summary>
+    /// <summary>The response time of each member.</summary>
     public TimeSpan Takes { get; set; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>When they were asked, and whom.</summary>
+    /// <summary>The time and the recipients of each round of requests.</summary>
     public List<(Instant At, string Whom)> Asked { get; } = [];
 
     public Task<ImmutableArray<PeerReading>> AskAsync(
@@ -47,7 +47,7 @@ internal sealed class MembersWhoPromise(VirtualTime time) : IPeers
     public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }
 
-/// <summary>A disk that may be full.</summary>
+/// <summary>An in-memory promise file that can simulate a full disk.</summary>
 internal sealed class PromisesInMemory : IPromiseFile
 {
     public Promise? Saved { get; set; }

@@ -5,12 +5,12 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>A primary that runs until it is told to end; what a restarted agent may find.</summary>
+/// <summary>A fake primary that runs until it is signaled.</summary>
 internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 {
     private static readonly PostgresReading Running = Given.Primary().Build().Postgres;
 
-    /// <summary>When it was first told to end; null: not yet.</summary>
+    /// <summary>When the server was first signaled; null if it is still running.</summary>
     public Instant? EndedAt { get; private set; }
 
     public PostgresReading Latest => EndedAt is null ? Running : Running with { Process = new ServerProcess.None() };
@@ -29,7 +29,7 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
     public Task<bool> WaitForExitAsync(Instant notAfter, CancellationToken stop) =>
         Task.FromResult(EndedAt is not null);
 
-    /// <summary>Until when the first look might have taken.</summary>
+    /// <summary>The deadline that was passed to the first probe.</summary>
     public Instant? FirstLookEndsBy { get; private set; }
 
     public Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop)
@@ -40,19 +40,19 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 
     public void ProbeSoon() { }
 
-    /// <summary>It takes a configuration and never says that it did.</summary>
+    /// <summary>Whether applying a configuration never completes.</summary>
     public bool HangsOverConfiguration { get; init; }
 
     public async Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken stop)
     {
         await Task.Delay(HangsOverConfiguration ? Timeout.InfiniteTimeSpan : TimeSpan.Zero, clock, stop);
-        return new ApplyResult(true, false, [], "");
+        return new ApplyResult(Done: true, Reloaded: false, PendingRestart: [], Detail: "");
     }
 
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
         Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 
-    /// <summary>Once fenced it stays down, so that the end of the loop has nothing left to stop.</summary>
+    /// <summary>Always fails, so that a fenced server stays down and the loop's shutdown has nothing to stop.</summary>
     public Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop) =>
         Task.FromResult(new StartResult(StartOutcome.Failed, "stays down"));
 
@@ -123,5 +123,5 @@ internal sealed class RunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop) => throw NotAsked();
 
-    private static NotSupportedException NotAsked() => new("A running primary is only looked at, or fenced.");
+    private static NotSupportedException NotAsked() => new("The fake primary does not support this method.");
 }

@@ -4,7 +4,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>What the operator's scripts were told, in order, with the words that they were run with.</summary>
+/// <summary>Records the callbacks and scripts that the agent runs.</summary>
 internal sealed class ScriptsThatListen : IOperatorScripts
 {
     public List<string> Heard { get; } = [];
@@ -17,7 +17,7 @@ internal sealed class ScriptsThatListen : IOperatorScripts
         Run.AddRange(command.IsEmpty ? [] : [string.Join('|', command)]);
     }
 
-    /// <summary>What becomes of a script that the loop waits for.</summary>
+    /// <summary>Produces the result of a script that the caller awaits.</summary>
     public Func<CancellationToken, Task<StepResult>> Answer { get; set; } =
         _ => Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 

@@ -7,7 +7,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>A store that is silent, or that refuses the lease although its picture shows the own name.</summary>
+/// <summary>
+/// A fake DCS that never confirms a lease. It is either unavailable, or refuses the lease although its snapshot shows
+/// this node as the leader.
+/// </summary>
 internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
 {
     public DcsReading Latest =>
@@ -21,26 +24,28 @@ internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
         remove { }
     }
 
-    /// <summary>The version that each write of a record named; null: whatever is there.</summary>
+    /// <summary>The expected version of each write; null for an unconditional write.</summary>
     public List<DcsVersion?> WrittenOver { get; } = [];
 
     public IReadOnlyList<string> Notices => [];
 
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
         Task.FromResult(
-            isSilent ? LeaseAnswer.Unknown("no answer") : LeaseAnswer.NotHeld("the key hangs on another lease")
+            isSilent ? LeaseAnswer.Unknown("no answer") : LeaseAnswer.NotHeld("the key is attached to another lease")
         );
 
     public Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop) => Task.FromResult(Latest);
 
     public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) => Task.FromResult(Latest);
 
-    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) => RenewAsync(true, notAfter, stop);
+    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) =>
+        RenewAsync(mayCreate: true, notAfter, stop);
 
-    public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) => RenewAsync(true, notAfter, stop);
+    public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) =>
+        RenewAsync(mayCreate: true, notAfter, stop);
 
     public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
-        RenewAsync(true, notAfter, stop);
+        RenewAsync(mayCreate: true, notAfter, stop);
 
     public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) => Written();
 
@@ -85,7 +90,7 @@ internal sealed class StoreThatConfirmsNothing(bool isSilent) : IDcs
     private Task<WriteOutcome> Written() => Task.FromResult(isSilent ? WriteOutcome.Unknown : WriteOutcome.Written);
 }
 
-/// <summary>Nobody else is there.</summary>
+/// <summary>Fake members that refuse every connection.</summary>
 internal sealed class NoPeers : IPeers
 {
     public Task<ImmutableArray<PeerReading>> AskAsync(
@@ -110,13 +115,15 @@ internal sealed class NoPeers : IPeers
         CancellationToken stop
     ) =>
         Task.FromResult(
-            peers.Select(peer => new ConsentReading(peer.Name, PromisedFor: null, "nobody is there")).ToImmutableArray()
+            peers
+                .Select(peer => new ConsentReading(peer.Name, PromisedFor: null, "connection refused"))
+                .ToImmutableArray()
         );
 
     public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }
 
-/// <summary>A guard to which a predecessor left a deadline; it never fires.</summary>
+/// <summary>A fake lease guard with an inherited deadline. It never fires.</summary>
 internal sealed class GuardOfAPredecessor(Instant? deadline) : ILeaseGuard
 {
     public event Action? Changed

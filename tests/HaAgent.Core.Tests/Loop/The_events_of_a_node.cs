@@ -9,12 +9,12 @@ public class The_events_of_a_node
     public static TheoryData<Type> All =>
         [.. typeof(NodeEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(NodeEvent)))];
 
-    /// <summary>One that nobody knew would end the agent of a primary.</summary>
+    /// <summary>An unhandled event type would crash the agent of a primary.</summary>
     [Theory]
     [MemberData(nameof(All))]
     public void Are_all_taken_note_of(Type type)
     {
-        var happened = (NodeEvent)RuntimeHelpers.GetUninitializedObject(type); // what it brings does not matter
+        var happened = (NodeEvent)RuntimeHelpers.GetUninitializedObject(type); // the content does not matter
         Assert.IsNotType<ArgumentException>(Record.Exception(() => new NodeState().After(happened)));
     }
 }

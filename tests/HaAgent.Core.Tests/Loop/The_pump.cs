@@ -9,7 +9,7 @@ public class The_pump
     {
         var pump = new LoopContext();
         pump.Dispose();
-        pump.Post(_ => throw new InvalidOperationException("run after the end"), null);
+        pump.Post(_ => throw new InvalidOperationException("the callback ran after Dispose"), null);
         Assert.False(pump.RunOne());
     }
 }

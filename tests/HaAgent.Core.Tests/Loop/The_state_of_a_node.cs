@@ -36,7 +36,9 @@ public class The_state_of_a_node
         Assert.Null(After.Readings(unheard.LeadBy("c")).Peers.UnheardSince);
     }
 
-    /// <summary>Else it would be deleted as the own one, and a third node would bootstrap a second cluster beside the first.</summary>
+    /// <summary>
+    /// If this node deleted another node's key as its own, a third node could bootstrap a second cluster.
+    /// </summary>
     [Theory]
     [InlineData("", 7, true)]
     [InlineData("", 8, false)]
@@ -60,7 +62,9 @@ public class The_state_of_a_node
         Assert.Equal(isOwn, After.Readings(next).DiscardedUnfinished);
     }
 
-    /// <summary>Its control file says that it is down, the process is not gone yet, and the last answer is from before.</summary>
+    /// <summary>
+    /// <c>pg_control</c> shows a shutdown, but the postmaster still runs and the last probe predates the shutdown.
+    /// </summary>
     [Fact]
     public void A_server_that_was_stopped_for_a_hand_over_is_not_up_again_because_it_had_answered()
     {
@@ -77,7 +81,7 @@ public class The_state_of_a_node
                             new(1),
                             downAt: Given.Now,
                             released: true,
-                            false,
+                            forShutdown: false,
                             []
                         ),
                     }
@@ -127,7 +131,7 @@ public class The_state_of_a_node
         var replaced = After.Readings(given);
         Assert.Equal((true, RewindState.CheckDue), (replaced.Server.IsDirectoryReplaced, replaced.Lineage.State));
 
-        // Judged once, not for ever.
+        // The divergence check is scheduled only once.
         var judged = After.Readings(given.State(_ => replaced.With(new() { Rewind = RewindState.Idle })));
         Assert.Equal((true, RewindState.Idle), (judged.Server.IsDirectoryReplaced, judged.Lineage.State));
         Assert.False(
@@ -208,7 +212,7 @@ public class The_state_of_a_node
     }
 
     [Fact]
-    public void A_restarted_agent_over_a_server_that_cannot_be_asked_counts_it_as_writable() // S6
+    public void A_restarted_agent_over_a_server_that_cannot_be_asked_counts_it_as_writable()
     {
         var given = Given
             .Primary()
@@ -238,7 +242,7 @@ public class The_state_of_a_node
         );
 
     [Fact]
-    public void A_primary_keeps_its_lost_authority_until_it_is_fenced() => // or the fence would not know
+    public void A_primary_keeps_its_lost_authority_until_it_is_fenced() =>
         Assert.IsType<NodeAuthority.Lease>(After.Readings(Given.Primary().LeadBy("c")).Leadership.Authority);
 
     [Fact]
@@ -367,7 +371,7 @@ public class The_state_of_a_node
         );
 
     [Fact]
-    public void An_unconfirmed_renewal_changes_no_authority() // S6
+    public void An_unconfirmed_renewal_changes_no_authority()
     {
         NodeView view = Given.Primary();
         var after = After.Lease(

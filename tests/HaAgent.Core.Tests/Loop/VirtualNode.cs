@@ -11,13 +11,16 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>The real loop of node a over a running primary, in virtual time.</summary>
+/// <summary>Runs the real HA loop of node <c>a</c> against a fake primary and a fake DCS, in virtual time.</summary>
 internal sealed class VirtualNode : IDisposable
 {
     private readonly Agent _loop;
 
-    /// <param name="config">The dynamic configuration in the store, and the one the agent knew when it started.</param>
-    /// <param name="predecessorLeft">How long the deadline is away that a predecessor left; null: it left none.</param>
+    /// <summary>Creates the node without starting it.</summary>
+    /// <param name="config">The dynamic configuration, both in the DCS and as known to the agent at startup.</param>
+    /// <param name="predecessorLeft">
+    /// The time until the deadline inherited from a previous agent; null for none.
+    /// </param>
     public VirtualNode(string config, TimeSpan? predecessorLeft = null)
     {
         Guard = new(Time.Now + predecessorLeft);
@@ -65,16 +68,16 @@ internal sealed class VirtualNode : IDisposable
     public LinesOfTheLog Log { get; } = new();
     public StatusBoard Board { get; } = new();
 
-    /// <summary>The loop, after <see cref="Start"/>.</summary>
+    /// <summary>The task of the loop, once <see cref="Start"/> has been called.</summary>
     public Task Running { get; private set; } = Task.CompletedTask;
 
     public Timing InForce => Board.Latest!.Settings.Timing;
 
-    /// <summary>Starts the loop; it takes the key that nobody holds.</summary>
+    /// <summary>Starts the loop and asserts that it acquires the free leader lock.</summary>
     public VirtualNode Started()
     {
         Start();
-        Assert.True(Store.KeyEnds > Time.Now, "it does not lead");
+        Assert.True(Store.KeyEnds > Time.Now, "the node did not acquire the leader lock");
         return this;
     }
 
@@ -84,12 +87,13 @@ internal sealed class VirtualNode : IDisposable
         Assert.False(Running.IsCompleted, Running.Exception?.ToString());
     }
 
-    /// <returns>The exit code of the process.</returns>
+    /// <summary>Runs the loop until it exits.</summary>
+    /// <returns>The exit code.</returns>
     public int RunToItsEnd()
     {
         Task<int>? running = null;
         Time.Run(TimeSpan.FromMinutes(2), () => running = _loop.RunAsync());
-        Assert.True(running!.IsCompletedSuccessfully, running.Exception?.ToString() ?? "it goes on");
+        Assert.True(running!.IsCompletedSuccessfully, running.Exception?.ToString() ?? "the loop did not exit");
         return running.Result;
     }
 
@@ -101,7 +105,7 @@ internal sealed class VirtualNode : IDisposable
     }
 }
 
-/// <summary>Settings read from the store's document by the real reader.</summary>
+/// <summary>A settings source that parses the dynamic configuration with the real reader.</summary>
 internal sealed class SettingsInTheStore(string config) : ISettingsSource
 {
     public HaSettings Current { get; private set; } = Read(config);
@@ -124,7 +128,7 @@ internal sealed class SettingsInTheStore(string config) : ISettingsSource
             .Settings;
 }
 
-/// <summary>A guard that is asked what it was last told.</summary>
+/// <summary>A fake lease guard that records its deadline.</summary>
 internal sealed class GuardThatRemembers(Instant? predecessor) : ILeaseGuard
 {
     public event Action? Changed
@@ -137,7 +141,7 @@ internal sealed class GuardThatRemembers(Instant? predecessor) : ILeaseGuard
 
     public GuardReading Latest { get; set; } = GuardReading.Watching;
 
-    /// <summary>When it would end the server; never while disarmed.</summary>
+    /// <summary>When the guard would stop the server; <see cref="Instant.Never"/> while it is disarmed.</summary>
     public Instant FiresAt { get; private set; } = Instant.Never;
 
     public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId)
@@ -155,7 +159,7 @@ internal sealed class GuardThatRemembers(Instant? predecessor) : ILeaseGuard
     public void Reset() { }
 }
 
-/// <summary>What the operator reads, in order: <c>Warning 1009: text</c>.</summary>
+/// <summary>Records log lines in the form <c>Warning 1009: text</c>.</summary>
 internal sealed class LinesOfTheLog : ILoggerFactory, ILogger
 {
     private readonly List<string> _lines = [];

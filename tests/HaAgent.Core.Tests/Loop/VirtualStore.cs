@@ -9,14 +9,17 @@ internal enum Weather
 {
     Fair,
 
-    /// <summary>What is asked is done, and nobody hears of it.</summary>
+    /// <summary>Requests take effect, but their responses are lost.</summary>
     RepliesAreLost,
 
-    /// <summary>Nothing arrives.</summary>
+    /// <summary>Requests do not reach the DCS.</summary>
     CutOff,
 }
 
-/// <summary>A store with leases that end, as one node's client sees it: another ttl means another lease with the next renewal.</summary>
+/// <summary>
+/// A fake DCS with expiring leases, as seen by one node. After a change of <c>ttl</c>, the next renewal grants a new
+/// lease.
+/// </summary>
 internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
 {
     private static readonly TimeSpan OneWay = TimeSpan.FromMilliseconds(2);
@@ -34,19 +37,19 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
 
     public ConfigDocument? Config { get; private set; }
 
-    /// <summary>The system identifier of the cluster that it names.</summary>
+    /// <summary>The system identifier in <c>/initialize</c>.</summary>
     public string Cluster { get; set; } = Given.SystemId;
 
-    /// <summary>Until when nobody else can have the leader key.</summary>
+    /// <summary>When the lease of the leader key expires.</summary>
     public Instant KeyEnds => _key is { } key ? _ends[key.Lease] : Instant.Zero;
 
-    /// <summary>The length of the lease that the leader key hangs on, as last asked for.</summary>
+    /// <summary>The TTL of the leader key's lease.</summary>
     public TimeSpan KeyTtl { get; private set; }
 
-    /// <summary>Whom a leader would ask who cannot reach the store.</summary>
+    /// <summary>The content of <c>/failsafe</c>.</summary>
     public ImmutableSortedDictionary<string, string>? Failsafe { get; private set; }
 
-    /// <summary>The record that the node last wrote about itself.</summary>
+    /// <summary>The member record that the node last wrote.</summary>
     public JsonObject? Own { get; private set; }
 
     public IReadOnlyList<string> Notices => [];
@@ -65,7 +68,7 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
         Changed?.Invoke(DcsChange.Config);
     }
 
-    /// <summary>Another node writes its record, under a lease that its agent keeps.</summary>
+    /// <summary>Adds the member key of another node. The key does not expire.</summary>
     public void Join(Member member)
     {
         _members[member.Name.Value] = (member with { KeyVersion = new(++_revision) }, 0);
@@ -78,7 +81,7 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
         Changed?.Invoke(DcsChange.Members);
     }
 
-    /// <summary>Another node has taken the key.</summary>
+    /// <summary>Gives the leader lock to the named node, with a lease that does not expire.</summary>
     public void LeadBy(NodeName other)
     {
         _ends[++_revision] = Instant.Never;
@@ -88,7 +91,7 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
 
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
         AskAsync(
-            () => HolderNow() == self ? Hang() : LeaseAnswer.NotHeld("held by another, or by nobody"),
+            () => HolderNow() == self ? Hang() : LeaseAnswer.NotHeld("not held by this node"),
             notAfter,
             LeaseAnswer.Unknown("no answer")
         );
@@ -178,7 +181,7 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
 
     private NodeName HolderNow() => _key is { } key && _ends[key.Lease] > time.Now ? key.Holder : NodeName.Nobody;
 
-    /// <summary>The node's lease, prolonged, or a new one when it wants another length.</summary>
+    /// <summary>Renews the node's lease, or grants a new one if it has expired or <c>ttl</c> has changed.</summary>
     private (long Id, TimeSpan Ttl) Lease()
     {
         if (_mine is not { } lease || lease.Ttl != _ttl || _ends[lease.Id] <= time.Now)
@@ -220,7 +223,7 @@ internal sealed class VirtualStore(NodeName self, VirtualTime time) : IDcs
     {
         if (notAfter <= time.Now)
         {
-            return lost; // the client does not ask what cannot be answered in time
+            return lost; // the real client sends nothing after the deadline
         }
 
         var weather = Weather;

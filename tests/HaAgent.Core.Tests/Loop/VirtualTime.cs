@@ -3,8 +3,8 @@ using HaAgent.Core.Pump;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>A clock that stands still while anything is left to do, and then jumps to its next timer.</summary>
-/// <remarks>One thread: what is under test runs on <see cref="Pump"/>, and so do the timers.</remarks>
+/// <summary>A virtual clock that stands still while callbacks are queued, and then jumps to its next timer.</summary>
+/// <remarks>The code under test and the timers all run on <see cref="Pump"/>, on one thread.</remarks>
 internal sealed class VirtualTime : TimeProvider, IDisposable
 {
     private readonly PriorityQueue<Alarm, (long Due, long Order)> _set = new();
@@ -28,14 +28,16 @@ internal sealed class VirtualTime : TimeProvider, IDisposable
         return alarm;
     }
 
-    /// <summary>Does something on the pump, and whatever it brings about within this time.</summary>
+    /// <summary>
+    /// Runs <paramref name="first"/> on the event loop, and then advances the clock by <paramref name="length"/>.
+    /// </summary>
     public void Run(TimeSpan length, Action? first = null) => RunUntil(Now + length, () => false, first);
 
-    /// <summary>Likewise, until a condition holds; it must hold by then.</summary>
+    /// <summary>Advances the clock until the condition holds, and fails if it does not hold in time.</summary>
     public void RunUntil(Func<bool> holds, TimeSpan atMost)
     {
         RunUntil(Now + atMost, holds, null);
-        Assert.True(holds(), $"not within {atMost}");
+        Assert.True(holds(), $"the condition did not hold within {atMost}");
     }
 
     public void Dispose() => Pump.Dispose();
@@ -73,7 +75,7 @@ internal sealed class VirtualTime : TimeProvider, IDisposable
         {
             if (due != _due)
             {
-                return; // set anew or cancelled since
+                return; // the timer was changed or disposed
             }
 
             Set(_period);

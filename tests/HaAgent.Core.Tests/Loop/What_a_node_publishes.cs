@@ -28,7 +28,7 @@ public class What_a_node_publishes
         var status = Publish(
             Given.Replica().StoreSilent().With(v => v with { At = Given.Now + TimeSpan.FromSeconds(20) })
         );
-        Assert.Null(status.Cluster); // nothing is said of who leads now
+        Assert.Null(status.Cluster); // there is no current snapshot
         Assert.Equal("a", status.ClusterAt(Given.Now + TimeSpan.FromSeconds(29.9))?.LeaderName.Value);
         Assert.Null(status.ClusterAt(Given.Now + TimeSpan.FromSeconds(30)));
     }
@@ -88,6 +88,6 @@ public class What_a_node_publishes
     private NodeStatus Publish(NodeView view)
     {
         _publisher.Publish(view, Decider.Decide(view), nextRun: default);
-        return _board.Latest!; // just published
+        return _board.Latest!;
     }
 }

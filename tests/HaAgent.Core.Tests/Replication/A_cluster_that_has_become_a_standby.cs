@@ -5,7 +5,10 @@ namespace HaAgent.Core.Tests.Replication;
 
 public class A_cluster_that_has_become_a_standby
 {
-    /// <summary>Else one that lacks acknowledged rows could lead, and be promoted when the operator gives the move up.</summary>
+    /// <summary>
+    /// Otherwise a member without some acknowledged commits could become leader, and be promoted if the operator
+    /// cancels the transition.
+    /// </summary>
     [Fact]
     public void Is_led_by_a_synchronous_standby_until_a_leader_has_ended_the_promise()
     {
@@ -19,7 +22,7 @@ public class A_cluster_that_has_become_a_standby
         Assert.False(SyncElection.MayLackCommits(view.Store(c => c with { Sync = Core.Cluster.SyncState.Off })));
     }
 
-    /// <summary>That leader was rewound, and its last word is still in the store.</summary>
+    /// <summary>The last leader was rewound, but its position is still in <c>/status</c>.</summary>
     [Fact]
     public void Is_led_by_a_member_that_has_less_than_its_last_leader_had()
     {
@@ -63,7 +66,8 @@ public class A_cluster_that_has_become_a_standby
                 .Job(free, new JobSpec.ReceiveRest(free.FormerRemote!), new JobResult.Failed("nothing arrives"))
                 .FormerRemote
         );
-        Assert.Null(After.Readings(Given.Replica().State(_ => free)).FormerRemote); // another is the primary
+        // another member is the primary
+        Assert.Null(After.Readings(Given.Replica().State(_ => free)).FormerRemote);
     }
 
     [Fact]
@@ -75,10 +79,12 @@ public class A_cluster_that_has_become_a_standby
         Assert.NotNull(
             After.Job(free, new JobSpec.ReceiveRest(free.FormerRemote), new JobResult.Cancelled()).FormerRemote
         );
-        Assert.NotNull(After.Readings(Given.Replica().LeadBy("c").State(_ => free)).FormerRemote); // c may be lost before its promotion
+
+        // Member c may fail before its promotion.
+        Assert.NotNull(After.Readings(Given.Replica().LeadBy("c").State(_ => free)).FormerRemote);
     }
 
-    /// <summary>For a while the address of the remote primary has led to an old one.</summary>
+    /// <summary>The source's address may have pointed to an old primary for a while.</summary>
     [Fact]
     public void Compares_a_diverged_member_again_when_WAL_arrives_there()
     {

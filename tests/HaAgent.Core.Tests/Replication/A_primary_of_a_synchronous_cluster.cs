@@ -6,7 +6,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Replication;
 
-/// <summary>Each row is what it sees; the answer is its next step.</summary>
+/// <summary>
+/// Each call to <c>Probe</c> gives the primary a new reading and returns the next step that it plans.
+/// </summary>
 public class A_primary_of_a_synchronous_cluster
 {
     [Fact]
@@ -16,7 +18,7 @@ public class A_primary_of_a_synchronous_cluster
         Assert.Equal("/sync 0 of []", node.Sees("", ("b", 0)));
         node.Stored(1, "a");
         Assert.Equal("names 'b'", node.Sees("", ("b", 0)));
-        Assert.Equal("nothing", node.Sees("b", ("b", 0))); // the last processes may not have read it yet
+        Assert.Equal("nothing", node.Sees("b", ("b", 0))); // the reload may not be complete yet
         Assert.Equal("/sync 0 of [b]", node.Sees("b", ("b", 0)));
         node.Stored(2, "a", 0, "b");
         Assert.Equal("nothing", node.Sees("b", ("b", 0)));
@@ -32,7 +34,7 @@ public class A_primary_of_a_synchronous_cluster
         Assert.Equal("/sync 0 of [b]", node.Sees("b", ("b", 0)));
     }
 
-    /// <summary>Until then commits do not wait for the standby, whatever the names say.</summary>
+    /// <summary>Commits do not wait for standbys until the checkpointer has reloaded the parameter.</summary>
     [Fact]
     public void Waits_until_the_checkpointer_has_read_the_first_names()
     {
@@ -53,7 +55,9 @@ public class A_primary_of_a_synchronous_cluster
 
         Assert.Equal("/sync 0 of [b]", node.Sees("b", ("b", 0)));
         node.Stored(2, "a", 0, "b");
-        Assert.Equal("/sync 0 of []", node.Sees("b", checkpointerWaits: false, ("c", 0))); // it knows of names: others are as good
+
+        // Commits already wait, so later changes do not depend on the checkpointer.
+        Assert.Equal("/sync 0 of []", node.Sees("b", checkpointerWaits: false, ("c", 0)));
         node.Stored(3, "a");
         Assert.Equal("names 'c'", node.Sees("b", checkpointerWaits: false, ("c", 0)));
         node.Sees("c", checkpointerWaits: false, ("c", 0));
@@ -82,7 +86,7 @@ public class A_primary_of_a_synchronous_cluster
         Assert.Equal("names 'c'", node.Stored(2, "a").Sees("b", ("b", 5), ("c", 0)));
     }
 
-    /// <summary>They take seconds to find it.</summary>
+    /// <summary>The standbys need a few seconds to connect to the new primary.</summary>
     [Fact]
     public void Waits_for_its_standbys_after_a_promotion()
     {
@@ -104,13 +108,15 @@ public class A_primary_of_a_synchronous_cluster
         Assert.Equal("nothing", node.Sees("b"));
         Assert.Equal("nothing", node.Waits(TimeSpan.FromSeconds(20)).Sees("b"));
         node.Stored(2, "a").Sees("");
-        Assert.Equal($"names '{SyncNames.Placeholder}'", node.Sees("")); // no standby has ever been there
+        Assert.Equal($"names '{SyncNames.Placeholder}'", node.Sees("")); // /sync lists no standby
     }
 
-    /// <summary>By hand, or by another tool. Then the first step is what is safe under any names: that only this node may lead.</summary>
+    /// <summary>
+    /// After an external edit, the first step is the one that is always safe: only this node may be leader.
+    /// </summary>
     [Theory]
     [InlineData("a", 0, "b", "c")]
-    [InlineData("a", 0, "nobody")]
+    [InlineData("a", 0, "unknown")]
     [InlineData("a", -1, "b", "c")]
     public void Takes_back_what_somebody_has_written_into_the_store(string leader, int quorum, params string[] standbys)
     {
@@ -128,11 +134,11 @@ public class A_primary_of_a_synchronous_cluster
         node.Happens(new SyncStepBegan(node.SyncVersion));
         Assert.Equal("nothing", node.Sees("b", ("b", 0)));
         node.Happens(new SyncStepEnded(IsWritten: true, node.Now));
-        Assert.Equal("nothing", node.Sees("b", ("b", 0))); // it was written, and the picture is from before
+        Assert.Equal("nothing", node.Sees("b", ("b", 0))); // the snapshot predates the write
         Assert.Equal("nothing", node.Stored(2, "a", 0, "b").Sees("b", ("b", 0)));
     }
 
-    /// <summary>A postmaster that hangs reads them when it goes on.</summary>
+    /// <summary>A postmaster that hangs applies the written value when it resumes.</summary>
     [Fact]
     public void Plans_nothing_on_names_that_may_not_stay_in_force()
     {

@@ -5,16 +5,19 @@ using HaAgent.Core.Replication;
 namespace HaAgent.Core.Tests.Replication;
 
 /// <summary>
-/// Walks through everything that can happen between a primary and up to four others: commits, standbys that come and go, settings that change between
-/// any two steps, the death of the primary and who is elected. In each state, whoever can be elected must have every commit that a client was told of.
+/// Explores every state of a primary with up to four standbys: commits, standbys that come and go, changes of settings,
+/// and failovers. In each state, every electable member must have every acknowledged commit.
 /// </summary>
-/// <remarks>One commit is followed at a time, any one of them: the law speaks of each alone.</remarks>
+/// <remarks>
+/// The model tracks one arbitrary commit at a time, because the invariant applies to each commit separately.
+/// </remarks>
 public class Every_state_of_the_planner(ITestOutputHelper output)
 {
     private const int MostSteps = 8;
 
-    /// <param name="Holders">Of the others, who has the commit that is followed.</param>
-    /// <param name="IsOlder">That commit was made before the present commit rule was in force.</param>
+    /// <summary>One state of the model.</summary>
+    /// <param name="Holders">The standbys that have the tracked commit.</param>
+    /// <param name="IsOlder">Whether the tracked commit predates the current commit quorum.</param>
     private readonly record struct State(
         bool IsOurs,
         ElectionRule Election,
@@ -77,7 +80,7 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
             seen[state.Packed] = true;
             count++;
             var (voters, quorum) = (state.Election.Voters, state.Election.Quorum);
-            Assert.True(quorum >= 0 && (quorum < voters.Count || voters.IsEmpty), $"nobody can be elected: {state}");
+            Assert.True(quorum >= 0 && (quorum < voters.Count || voters.IsEmpty), $"no member can be elected: {state}");
             Assert.True(
                 (voters - state.Holders).Count <= quorum || voters.IsEmpty,
                 $"{quorum + 1} voters without the commit can elect: {state}"
@@ -86,7 +89,9 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
         }
     }
 
-    /// <summary>As the plan works towards a goal that stands still, with standbys that keep up, it comes to an end.</summary>
+    /// <summary>
+    /// With a fixed goal and standbys that keep up, the plan reaches the goal in a bounded number of steps.
+    /// </summary>
     [Theory]
     [InlineData(3)]
     [InlineData(4)]
@@ -94,40 +99,35 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
     {
         var others = nodes - 1;
         var wishes = Wishes(others).ToArray();
-        var starts = new HashSet<(bool, ElectionRule, CommitRule)>();
+        var starts = new HashSet<State>();
         foreach (var first in wishes)
         {
             var state = new State(IsOurs: true, ElectionRule.OnlyThisNode, default, default, default, IsOlder: true);
             while (Step(state, first) is { } next)
             {
-                starts.Add((next.IsOurs, next.Election, next.Commit));
                 state = next with { Ready = next.Commit.Standbys };
+                starts.Add(state);
             }
         }
 
-        Assert.All(starts, start => Assert.All(wishes, wish =>
-            {
-                var state = new State(
-                    start.Item1,
-                    start.Item2,
-                    start.Item3,
-                    start.Item3.Standbys,
-                    default,
-                    IsOlder: true
-                );
-                for (var steps = 0; Step(state, wish) is { } next; steps++)
-                {
-                    Assert.True(steps < MostSteps, $"from {start} to {wish}: {state}");
-                    state = next with { Ready = next.Commit.Standbys };
-                }
+        Assert.All(starts, start => Assert.All(wishes, wish => AssertConverges(start, wish)));
+    }
 
-                if (!(wish.Active.IsEmpty && wish.IsStrict))
-                {
-                    var needed = wish.EachConfirms ? wish.Active.Count : Math.Min(wish.Wanted, wish.Active.Count);
-                    Assert.Equal((wish.Active, needed), (state.Commit.Standbys, state.Commit.Confirmations));
-                    Assert.Equal(new(wish.Active, wish.Active.Count - needed), state.Election);
-                }
-            }));
+    private static void AssertConverges(State start, Wish wish)
+    {
+        var state = start;
+        for (var steps = 0; Step(state, wish) is { } next; steps++)
+        {
+            Assert.True(steps < MostSteps, $"from {start} to {wish}: {state}");
+            state = next with { Ready = next.Commit.Standbys };
+        }
+
+        if (!(wish.Active.IsEmpty && wish.IsStrict))
+        {
+            var needed = wish.EachConfirms ? wish.Active.Count : Math.Min(wish.Wanted, wish.Active.Count);
+            Assert.Equal((wish.Active, needed), (state.Commit.Standbys, state.Commit.Confirmations));
+            Assert.Equal(new ElectionRule(wish.Active, wish.Active.Count - needed), state.Election);
+        }
     }
 
     private static IEnumerable<Wish> Wishes(int others) =>
@@ -136,12 +136,12 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
         from each in (bool[])[false, true]
         from strict in (bool[])[false, true]
         let chosen = new MemberSet((ulong)active)
-        where !each || chosen.Count <= wanted // mode on lists no more than it asks for
+        where !each || chosen.Count <= wanted // mode "on" lists at most the node count
         select new Wish(chosen, wanted, each, strict);
 
     private static IEnumerable<State> Moves(State state, int others, Wish[] wishes)
     {
-        // A client is told of a new commit, which just enough standbys have.
+        // A new commit is acknowledged as soon as the minimum number of standbys has it.
         var (standbys, needed) = (state.Commit.Standbys, state.Commit.Confirmations);
         for (var set = 0UL; needed <= standbys.Count && set < 1UL << others; set++)
         {
@@ -164,7 +164,7 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
             };
             if (!(standbys & one).IsEmpty)
             {
-                // It has passed the moment at which the present rule came into force, and so everything before.
+                // The standby catches up with all WAL written before the current commit quorum took effect.
                 yield return state with
                 {
                     Ready = state.Ready | one,
@@ -191,7 +191,9 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
         }
     }
 
-    /// <summary>A client is told of a commit while some processes of the server have read the new names, and others have not.</summary>
+    /// <summary>
+    /// Returns the states in which a commit is acknowledged while only some processes have reloaded the parameter.
+    /// </summary>
     private static IEnumerable<State> CommitsDuring(State before, State after, int others)
     {
         var (standbys, needed) = (
@@ -230,7 +232,10 @@ public class Every_state_of_the_planner(ITestOutputHelper output)
             _ => null,
         };
 
-    /// <summary>The primary is gone, and this one leads: the old primary, which has everything, takes its place among the others.</summary>
+    /// <summary>
+    /// Returns the state after a failover to <paramref name="winner"/>. The old primary, which has every commit, takes
+    /// the winner's index among the standbys.
+    /// </summary>
     private static State Elected(State state, MemberSet winner)
     {
         var election = new ElectionRule(state.Election.Voters | winner, state.Election.Quorum);

@@ -7,30 +7,30 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Replication;
 
-/// <summary>Node <c>a</c> of a cluster with a synchronous mode: what it is shown, and which step it wants next.</summary>
+/// <summary>Feeds readings to node <c>a</c> of a synchronous cluster and reports the next step that it plans.</summary>
 internal sealed class SynchronousNode
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(150);
 
     private NodeView _view;
 
-    /// <summary>The time passes between two readings: more than a reload needs.</summary>
+    /// <summary>Creates the node. Each later probe advances the time by more than a reload needs.</summary>
     public SynchronousNode(SyncSettings settings, bool isPrimary = true)
     {
         _view = (isPrimary ? Given.Primary() : Given.Replica("a").LeadBy("b")).WithLease(TimeSpan.Zero).Build();
         Configure(settings);
-        Sees(""); // as before the mode was switched on
+        Sees(""); // the state before the mode was turned on
     }
 
-    /// <summary>A mode that wants one standby.</summary>
+    /// <summary>Creates a primary with <c>synchronous_node_count</c> 1.</summary>
     public static SynchronousNode In(SyncMode mode, bool isStrict = false) =>
         new(new(mode, isStrict, NodeCount: 1, MaximumLag: null));
 
     public void Configure(SyncSettings settings) =>
         _view = _view with { Settings = _view.Settings with { Sync = settings } };
 
-    /// <summary>Shows it the store.</summary>
-    /// <param name="version">Each write gives the key another one; 0: it is not there.</param>
+    /// <summary>Sets the content of <c>/sync</c>.</summary>
+    /// <param name="version">The version of the key; 0 if it is absent.</param>
     public SynchronousNode Stored(long version, string leader = "", int quorum = 0, params string[] standbys)
     {
         var sync = version == 0 ? SyncState.Off : new SyncState(new(leader), quorum, [.. standbys], new(version));
@@ -38,9 +38,9 @@ internal sealed class SynchronousNode
         return this;
     }
 
-    /// <summary>Shows it the next reading of its server, and asks for the next step.</summary>
-    /// <param name="names">In force.</param>
-    /// <param name="standbys">Those that stream, with how many bytes they are behind.</param>
+    /// <summary>Applies a new probe and describes the next planned step.</summary>
+    /// <param name="names">The <c>synchronous_standby_names</c> in effect.</param>
+    /// <param name="standbys">The streaming standbys, each with its lag in bytes.</param>
     public string Sees(string names, params (string Name, ulong Behind)[] standbys) =>
         Sees(names, checkpointerWaits: true, standbys);
 
@@ -71,7 +71,7 @@ internal sealed class SynchronousNode
         };
     }
 
-    /// <summary>It has taken the key, and was promoted.</summary>
+    /// <summary>Simulates acquiring the leader lock and a promotion.</summary>
     public void BecomesPrimary()
     {
         var cluster = _view.Cluster!;
@@ -90,7 +90,7 @@ internal sealed class SynchronousNode
         _view = Given.Of(_view).WithLease(TimeSpan.Zero).Build();
     }
 
-    /// <summary>It has written these names for its server, which may not have read them yet.</summary>
+    /// <summary>Records that the agent has written the parameter. The server may not have reloaded it yet.</summary>
     public void Tells(string names) =>
         Happens(new SyncStepBegan(Overwrites: null, names)).Happens(new SyncStepEnded(IsWritten: false, _view.At));
 

@@ -6,7 +6,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Replication;
 
-/// <summary>The primary <c>a</c> chooses among <c>b</c> and <c>c</c>.</summary>
+/// <summary>In these tests, primary <c>a</c> chooses between standbys <c>b</c> and <c>c</c>.</summary>
 public class The_choice_of_synchronous_standbys
 {
     private static readonly SyncSettings One = new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null);

@@ -19,16 +19,17 @@ public class WAL_that_arrives
     [Fact]
     public void Is_not_taken_to_have_stopped_when_the_same_answer_is_seen_again()
     {
-        var moving = After.Readings(Given.Replica()) is var first
-            ? first.With(new() { Wal = first.Wal! with { HasMoved = true } })
-            : first;
+        var first = After.Readings(Given.Replica());
+        var moving = first.With(new() { Wal = first.Wal! with { HasMoved = true } });
         Assert.Same(
             moving.Wal,
             After.Readings(Given.Replica().State(_ => moving).With(v => v with { At = v.At + (2 * LoopWait) })).Wal
         );
     }
 
-    /// <summary>A replica that is held up for a moment would else take the lock from a primary that writes.</summary>
+    /// <summary>
+    /// Otherwise a replica that stalls briefly could take the lock while the primary still accepts writes.
+    /// </summary>
     [Fact]
     public void Is_not_forgotten_when_the_server_does_not_answer_once()
     {

@@ -25,7 +25,9 @@ public sealed class Warnings_of_a_synchronous_leader : IDisposable
         Lasts(Leader(wanted: 2));
         Assert.Empty(_log.Of(TooFew));
         Lasts(Leader(wanted: 3));
-        Look(Leader(wanted: 3).StoreSilent(), Without(Leader(wanted: 3), "b", "c")); // an outage of the store ends the members' records
+
+        // The member keys expire during a DCS outage.
+        Look(Leader(wanted: 3).StoreSilent(), Without(Leader(wanted: 3), "b", "c"));
         Assert.StartsWith("synchronous_node_count is 3, but only 2", _warnings.Shortfall, StringComparison.Ordinal);
         Lasts(Leader(wanted: 3));
         Assert.Contains(
@@ -43,10 +45,12 @@ public sealed class Warnings_of_a_synchronous_leader : IDisposable
         Lasts(Without(Leader(isStrict: true), "b", "c"));
         Assert.Null(_warnings.Shortfall);
         Lasts(Without(Leader(), "b", "c"));
-        Assert.EndsWith("new rows are on this host only", _warnings.Shortfall, StringComparison.Ordinal);
+        Assert.EndsWith("commits are asynchronous", _warnings.Shortfall, StringComparison.Ordinal);
     }
 
-    /// <summary>They restart, or they have not yet written their records again after an outage of the store.</summary>
+    /// <summary>
+    /// Members are briefly absent during a restart, or before they rewrite their records after a DCS outage.
+    /// </summary>
     [Fact]
     public void Miss_no_members_that_are_gone_for_a_moment()
     {
@@ -68,8 +72,8 @@ public sealed class Warnings_of_a_synchronous_leader : IDisposable
         Look(Leader(), Stored(SyncState.Off), Stored(SyncState.Off), Stored(new(new("x"), 7, ["c"], new(9))));
         Assert.Collection(
             _log.Of(Edited),
-            line => Assert.Contains("now: empty or invalid", line, StringComparison.Ordinal),
-            line => Assert.Contains("now: leader x, quorum 7, standbys [c]", line, StringComparison.Ordinal)
+            line => Assert.Contains("contains: empty or invalid", line, StringComparison.Ordinal),
+            line => Assert.Contains("contains: leader x, quorum 7, standbys [c]", line, StringComparison.Ordinal)
         );
     }
 

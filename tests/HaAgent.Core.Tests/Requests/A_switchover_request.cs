@@ -168,8 +168,7 @@ public class A_switchover_request
             mailbox,
             failsafe,
             jobs: null!,
-            node,
-            background
+            new LoopServices(node, background, TimeProvider.System, NullLogger.Instance)
         );
         var ticket = mailbox.Post(
             new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null)

@@ -21,7 +21,14 @@ public class RequestEffectsTests
         var (wake, mailbox) = (new WakeUp(), new Mailbox(time));
         var background = new Background(wake, new(time, NullLogger.Instance));
         var node = new LiveNode(new(VirtualNode.Self, "demo", "", "", null), wake);
-        var effects = new RequestEffects(dcs, settings: null!, mailbox, failsafe: null!, jobs: null!, node, background);
+        var effects = new RequestEffects(
+            dcs,
+            settings: null!,
+            mailbox,
+            failsafe: null!,
+            jobs: null!,
+            new LoopServices(node, background, time, NullLogger.Instance)
+        );
         var ticket = mailbox.Post(new OperatorRequest.Switchover(new("a"), new("b")))!;
         NodeView view = Given.Primary().Requested("a", "b");
         var later = view with { At = view.At + TimeSpan.FromMinutes(6) };

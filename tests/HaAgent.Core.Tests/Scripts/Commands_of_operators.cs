@@ -50,7 +50,8 @@ public class Commands_of_operators
         Assert.Equal(["stored"], read.Settings.Commands.Of(CallbackKind.OnStop));
         var notice = Assert.Single(read.Notices);
         Assert.StartsWith(
-            "postgresql.callbacks.on_start = '(a command)': cannot be split into words: the quote ' is not closed. It is not run",
+            "postgresql.callbacks.on_start = '(a command)': cannot be split into arguments: "
+                + "the quote ' is not closed. The command will not run",
             notice,
             StringComparison.Ordinal
         );

@@ -10,7 +10,7 @@ namespace HaAgent.Core.Tests.Scripts;
 
 public class What_scripts_are_told
 {
-    private const int Pid = 4711; // of Given's server
+    private const int Pid = 4711; // the postmaster in the test views
     private const int Earlier = 4000;
     private static readonly AnnouncedRole Primary = new(PostgresRole.Primary, Pid);
     private static readonly AnnouncedRole Replica = new(PostgresRole.Replica, Pid);
@@ -25,7 +25,7 @@ public class What_scripts_are_told
 
     [Fact]
     public void Is_a_start_of_another_postmaster_in_the_role_of_the_last() =>
-        Assert.Equal("on_start primary", News(Given.Primary(), Primary with { Pid = Earlier })); // it had crashed
+        Assert.Equal("on_start primary", News(Given.Primary(), Primary with { Pid = Earlier })); // after a crash
 
     [Fact]
     public void Is_a_change_of_role_and_no_start_beside_it()
@@ -67,29 +67,33 @@ public class What_scripts_are_told
         Assert.Null(
             News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), Primary with { Pid = 0 })
         );
-        Assert.Null(News(Given.Replica().NotAnswering(), Replica)); // S6
+        Assert.Null(News(Given.Replica().NotAnswering(), Replica));
     }
 
     [Fact]
     public void Is_the_loss_of_its_role_when_a_primary_died_and_the_key_went()
     {
         Assert.Equal("on_role_change demoted", News(Given.Stopped(), Primary));
-        Assert.Null(News(Given.Stopped().WithLease(TimeSpan.Zero), Primary)); // it may be back in a moment
+        Assert.Null(News(Given.Stopped().WithLease(TimeSpan.Zero), Primary)); // the server may restart in a moment
         Assert.Null(News(Given.Stopped().Job(new JobSpec.StartReplica(null, TimeSpan.Zero, "")), Primary));
-        Assert.Null(News(Given.Stopped().State(s => s.With(new() { Fencing = true })), Primary)); // that is a stop, when it is over
+
+        // Fencing is reported as a stop when it has finished.
+        Assert.Null(News(Given.Stopped().State(s => s.With(new() { Fencing = true })), Primary));
         Assert.Null(News(Given.Stopped(), Replica));
         Assert.Null(News(Given.Stopped().Paused(), Primary));
     }
 
-    /// <summary>The agent that had told of it hung, its guard ended the server, and this one was started in its place.</summary>
+    /// <summary>
+    /// Scenario: the previous agent hung, its lease guard stopped the primary, and this agent replaced it.
+    /// </summary>
     [Fact]
     public void Is_the_end_of_a_primary_that_an_earlier_agent_has_told_of()
     {
         static Given Ended(Given given) => given.Guard(g => g with { HadFired = true });
         Assert.Equal("on_role_change demoted", News(Ended(Given.Stopped()), null));
         Assert.Equal("on_role_change replica", News(Ended(Given.Replica()), null));
-        Assert.Equal("on_start primary", News(Ended(Given.Primary()), null)); // it has won the key again
-        Assert.Null(News(Ended(Given.Stopped()), new(PostgresRole.Demoted, 0))); // once
+        Assert.Equal("on_start primary", News(Ended(Given.Primary()), null)); // the node won the lock again
+        Assert.Null(News(Ended(Given.Stopped()), new(PostgresRole.Demoted, 0)));
     }
 
     [Fact]
@@ -105,9 +109,9 @@ public class What_scripts_are_told
         var (told, news) = Announcements.After(stopped);
         Assert.Null(news);
         Assert.Equal("on_restart primary", News(Given.Primary(), told));
-        Assert.Equal("on_role_change replica", News(Given.Replica(), told)); // the lease was lost on the way
+        Assert.Equal("on_role_change replica", News(Given.Replica(), told)); // the lease was lost meanwhile
 
-        // It failed: then it was a stop after all, and what follows is a start.
+        // A failed restart is reported as a stop, and later a start.
         Assert.Equal(
             "on_stop primary",
             News(Given.Stopped().State(s => s.With(new() { StoppedByAgent = true })), told)
@@ -135,7 +139,7 @@ public class What_scripts_are_told
         Assert.Null(Announcements.OfReload(now with { AsPrimary = false }, now, Primary));
         Assert.Null(Announcements.OfReload(now with { Pid = Earlier }, now, Primary));
         Assert.Null(Announcements.OfReload(null, now, Primary));
-        Assert.Null(Announcements.OfReload(now, now, Primary with { Pid = Earlier })); // its start is not told yet
+        Assert.Null(Announcements.OfReload(now, now, Primary with { Pid = Earlier })); // on_start has not run yet
     }
 
     [Fact]
@@ -190,7 +194,7 @@ public class What_scripts_are_told
                         view.State.Leadership.Authority is not (NodeAuthority.Lease or NodeAuthority.Consent)
                         || view.State.Leadership.Authority.HasRunOut(view.At)
                     ),
-                $"seed {seed}: {news} without a lease or the members' word"
+                $"seed {seed}: {news} without a lease or failsafe promises"
             );
         }
     }

@@ -7,11 +7,18 @@ public class A_replica_method
 {
     [Theory]
     [InlineData(
-        """{ "restore": { "command": "wal-g 'fetch it'", "retries": 3, "fast": true, "slow": false, "no_leader": 1, "host": null, "role": "x" } }""",
-        "fetch it|--retries=3|--fast=True|--slow=False|--no_leader=1|--host=None|--scope=demo|--role=replica|--datadir=/d|--connstring=host=a"
+        """
+{ "restore": { "command": "wal-g 'fetch it'", "retries": 3, "fast": true, "slow": false,
+"no_leader": 1, "host": null, "role": "x" } }
+""",
+        "fetch it|--retries=3|--fast=True|--slow=False|--no_leader=1|--host=None|"
+            + "--scope=demo|--role=replica|--datadir=/d|--connstring=host=a"
     )]
     [InlineData(
-        """{ "restore": { "command": "pgbackrest --delta restore", "keep_data": true, "no_params": true, "no_leader": true, "stanza": "demo" } }""",
+        """
+{ "restore": { "command": "pgbackrest --delta restore", "keep_data": true, "no_params": true,
+"no_leader": true, "stanza": "demo" } }
+""",
         "--delta|restore|--stanza=demo"
     )]
     [InlineData("{}", "--scope=demo|--role=replica|--datadir=/d|--connstring=host=a")]
@@ -36,7 +43,7 @@ public class A_replica_method
         );
         Assert.Equal([ReplicaMethod.BaseBackup], methods);
         Assert.Equal(
-            ["postgresql.one.command = '(a command)': cannot be split into words: the quote ' is not closed."],
+            ["postgresql.one.command = '(a command)': cannot be split into arguments: the quote ' is not closed."],
             refusals
         );
     }

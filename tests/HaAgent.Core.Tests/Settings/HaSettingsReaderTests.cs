@@ -167,7 +167,8 @@ public class Ha_settings
             """
             {"maximum_lag_on_failover":"1MB","master_start_timeout":60,"primary_stop_timeout":"30","master_stop_timeout":99,
              "pause":"on","check_timeline":1,"max_timelines_history":"7","member_slots_ttl":"1h",
-             "postgresql":{"use_slots":"off","use_pg_rewind":"yes","pg_ctl_timeout":90,"remove_data_directory_on_rewind_failure":true}}
+             "postgresql":{"use_slots":"off","use_pg_rewind":"yes","pg_ctl_timeout":90,
+             "remove_data_directory_on_rewind_failure":true}}
             """
         ).Settings;
         Assert.Equal(new ByteCount(1048576), settings.MaximumLagOnFailover);
@@ -224,12 +225,15 @@ public class Ha_settings
     public void Know_a_cluster_with_a_primary_of_its_own(string section) =>
         Assert.Null(Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby);
 
-    /// <summary>They are about a primary, and there is none.</summary>
+    /// <summary>These settings concern a primary, which a standby cluster does not have.</summary>
     [Fact]
     public void Switch_off_in_a_standby_cluster_what_has_no_meaning_there() =>
         Assert.True(
             Accepted(
-                """{"standby_cluster":{"host":"h"},"synchronous_mode":"on","failsafe_mode":true,"check_timeline":true,"primary_race_backoff":5}"""
+                """
+{"standby_cluster":{"host":"h"},"synchronous_mode":"on","failsafe_mode":true,
+"check_timeline":true,"primary_race_backoff":5}
+"""
             ).Settings
                 is { Sync.IsOn: false, Failsafe: false, CheckTimeline: false, PrimaryRaceBackoff.Ticks: 0 }
         );
@@ -250,10 +254,10 @@ public class Ha_settings
     [InlineData("""{"ignore_slots":[{"name":"y"},{"type":"physical"}]}""", true)]
     [InlineData("""{"ignore_slots":[{"name":"x","type":"logical"}]}""", false)]
     [InlineData("""{"ignore_slots":[{"name":"x","database":"app"}]}""", false)]
-    [InlineData("""{"ignore_slots":"x, y"}""", true)] // nobody can tell what was meant
-    [InlineData("""{"slots":["x","y"]}""", true)] // likewise
-    [InlineData("""{"slots":{"x":{"type":"logical","database":"app"}}}""", true)] // it cannot be made, and may be there
-    [InlineData("""{"slots":{"x":{"type":"physical","cluster_type":"standby"}}}""", true)] // a peer may have made it
+    [InlineData("""{"ignore_slots":"x, y"}""", true)] // unreadable, so it may mean any slot
+    [InlineData("""{"slots":["x","y"]}""", true)] // unreadable
+    [InlineData("""{"slots":{"x":{"type":"logical","database":"app"}}}""", true)] // invalid, but it may exist
+    [InlineData("""{"slots":{"x":{"type":"physical","cluster_type":"standby"}}}""", true)] // Patroni may create it
     [InlineData(
         """{"slots":{"x":{"type":"physical","cluster_type":"primary"}},"standby_cluster":{"host":"h"}}""",
         true
@@ -287,7 +291,7 @@ public class Ha_settings
     )]
     [InlineData("""{"slots":{"x":{"database":"app","plugin":"pgoutput"}}}""", "app", "pgoutput")]
     [InlineData("""{"slots":{"x":{"type":"logical","database":"app","plugin":"pgoutput"}}}""", "app", "pgoutput")]
-    [InlineData("""{"slots":{"y":null},"permanent_slots":{"x":{}}}""", null, null)] // the older name counts
+    [InlineData("""{"slots":{"y":null},"permanent_slots":{"x":{}}}""", null, null)] // the legacy name wins
     public void Know_which_slots_there_are_to_be(string json, string? database, string? plugin) =>
         Assert.Equal([new PermanentSlot("x", database, plugin)], Accepted(json).Settings.PermanentSlots);
 
@@ -371,7 +375,8 @@ public class Tags_as_read
     public void Mean_the_same_in_a_members_record_whatever_else_it_holds()
     {
         const string Published =
-            """{"nofailover": "yes", "nofailover": false, "failover_priority": 2, "x": {"a":1,"a":2}, "replicatefrom": "b"}""";
+            """{"nofailover": "yes", "nofailover": false, "failover_priority": 2, """
+            + """ "x": {"a":1,"a":2}, "replicatefrom": "b"}""";
         var tags = TagsReader.ReadPublished(JsonDocument.Parse(Published).RootElement);
         Assert.Equal((false, 2, new NodeName("b")), (tags.NoFailover, tags.FailoverPriority, tags.ReplicateFrom));
         Assert.Equal(Published, tags.Json);

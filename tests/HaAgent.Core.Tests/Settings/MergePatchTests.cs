@@ -59,7 +59,8 @@ public class The_effective_postgresql_section
         var local = JsonNode
             .Parse(
                 """
-                {"use_slots":true,"pg_hba":["c"],"data_dir":"/data","parameters":{"max_connections":50,"wal_keep_size":"1GB","log_statement":"none"}}
+                {"use_slots":true,"pg_hba":["c"],"data_dir":"/data",
+                "parameters":{"max_connections":50,"wal_keep_size":"1GB","log_statement":"none"}}
                 """
             )!
             .AsObject();

@@ -6,7 +6,9 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Core.Tests.Settings;
 
-/// <summary>What one picture after another makes of times below the peers' minimums. Node a leads, b follows.</summary>
+/// <summary>
+/// Tests how successive snapshots turn short timing on and off. Node <c>a</c> is the leader and <c>b</c> a replica.
+/// </summary>
 public class Short_times
 {
     private static readonly Timing Asked = new(
@@ -100,9 +102,9 @@ public class Short_times
     }
 
     [Theory]
-    [InlineData(8, false)] // it was lowered from 8 to 5, and the leader has not seen that yet
+    [InlineData(8, false)] // lowered from 8 to 5; the leader has not seen the change yet
     [InlineData(5, true)]
-    [InlineData(4, true)] // it was raised from 4 to 5
+    [InlineData(4, true)] // raised from 4 to 5
     public void Are_not_used_by_a_replica_whose_leader_has_a_longer_lease(int leaderTtl, bool areUsed) =>
         Assert.Equal(areUsed, Replica(TimeSpan.FromSeconds(leaderTtl)).Then().Remembered().InForce);
 
@@ -147,7 +149,7 @@ public class Short_times
     }
 
     [Fact]
-    public void Are_neither_raised_nor_lowered_by_silence() // S6
+    public void Are_neither_raised_nor_lowered_by_silence()
     {
         Assert.True(InForce().StoreSilent().Then(Second).Remembered().InForce);
         Assert.False(Leader().Then().StoreSilent().Then(Wait).Remembered().InForce);
@@ -188,7 +190,7 @@ public class Short_times
 
 file static class Steps
 {
-    /// <summary>So much later, the same picture taken in again; the one before is left as it was.</summary>
+    /// <summary>Returns a copy that has observed the same snapshot again after the given time.</summary>
     public static Given Then(this Given given, TimeSpan later = default) =>
         given
             .Copy()

@@ -4,16 +4,20 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>The value of <c>failover</c>: a request, or none.</summary>
+/// <summary>Serializes the value of the <c>/failover</c> key.</summary>
 public static class FailoverRecordWriter
 {
-    /// <summary>No request. The key is cleared by writing this, never by deleting it.</summary>
+    /// <summary>
+    /// The value that means no request. The key is cleared by writing this value, never by deleting it.
+    /// </summary>
     public const string Cleared = "{}";
 
-    /// <summary>The field of this record and of <c>POST /switchover</c>. Patroni ignores it in both.</summary>
+    /// <summary>
+    /// The name of a field in this record and in the body of <c>POST /switchover</c>. Patroni ignores it.
+    /// </summary>
     public const string AllowSlotLoss = "allow_slot_loss";
 
-    /// <summary>Names that are nobody's and a missing time are left out.</summary>
+    /// <summary>Returns the JSON for a request. Empty names and a null time are omitted.</summary>
     public static string Write(
         NodeName leader,
         NodeName candidate,

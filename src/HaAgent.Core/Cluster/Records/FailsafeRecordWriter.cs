@@ -4,10 +4,13 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>The value of <c>failsafe</c>: whom a leader without a store must ask.</summary>
+/// <summary>
+/// Serializes the <c>/failsafe</c> key, which lists the members that the leader must contact during a DCS outage, and
+/// the request that the leader sends to them.
+/// </summary>
 public static class FailsafeRecordWriter
 {
-    /// <summary>The body of <c>POST /failsafe</c>: who asks, and where its slots stand.</summary>
+    /// <summary>Returns the body of <c>POST /failsafe</c>: the leader's name, addresses and slot positions.</summary>
     public static string Question(NodeIdentity asks, string apiUrl, IEnumerable<KeyValuePair<string, Lsn>> slots)
     {
         ArgumentNullException.ThrowIfNull(asks);
@@ -25,7 +28,8 @@ public static class FailsafeRecordWriter
         );
     }
 
-    /// <param name="apiUrls">Member name to API URL, in the order to be written; the own name included.</param>
+    /// <summary>Returns the JSON for the <c>/failsafe</c> key.</summary>
+    /// <param name="apiUrls">The API URLs by member name, including this node, in output order.</param>
     public static string Write(IEnumerable<KeyValuePair<string, string>> apiUrls)
     {
         var record = new JsonObject();

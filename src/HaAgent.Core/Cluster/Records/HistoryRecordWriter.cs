@@ -4,10 +4,15 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>The value of <c>history</c>: where each timeline ended, and who led on.</summary>
+/// <summary>
+/// Serializes the <c>/history</c> key, which records where each timeline ended and which member became leader.
+/// </summary>
 public static class HistoryRecordWriter
 {
-    /// <summary>Three elements a line, four with a time, five with the new leader's name too.</summary>
+    /// <summary>
+    /// Returns a JSON array of lines, each <c>[timeline, lsn, reason, timestamp, leader]</c>. The last two elements are
+    /// optional.
+    /// </summary>
     public static string Write(IEnumerable<HistoryLine> lines)
     {
         var record = new JsonArray();

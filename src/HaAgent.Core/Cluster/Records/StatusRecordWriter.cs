@@ -4,14 +4,19 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>The value of <c>status</c>: the leader's last word on positions.</summary>
+/// <summary>
+/// Serializes the <c>/status</c> key, in which the leader publishes its WAL position and its slot positions.
+/// </summary>
 public static class StatusRecordWriter
 {
-    /// <param name="optime">Last known WAL position of the leader; must be known.</param>
-    /// <param name="slots">In the order the server lists them, the leader's own name last. Empty: the field is left out.</param>
-    /// <param name="retainSlots">Sorted here. Empty: the field is left out.</param>
-    /// <param name="timeline">The primary's timeline. Unknown: the field <c>haagent</c> is left out.</param>
-    /// <param name="flushed">By member name: the highest LSN on that timeline that the member has flushed.</param>
+    /// <summary>Returns the JSON for the key.</summary>
+    /// <param name="optime">The leader's LSN, which must be known.</param>
+    /// <param name="slots">
+    /// The slot positions in the server's order, with the leader's own slot last. Omitted if empty.
+    /// </param>
+    /// <param name="retainSlots">The names of the member slots to retain, in any order. Omitted if empty.</param>
+    /// <param name="timeline">The primary's timeline. If it is unknown, the <c>haagent</c> field is omitted.</param>
+    /// <param name="flushed">The highest LSN on that timeline that each member has flushed, by member name.</param>
     public static string Write(
         Lsn optime,
         IEnumerable<KeyValuePair<string, Lsn>> slots,
@@ -54,8 +59,8 @@ public static class StatusRecordWriter
         return JsonText.Compact(record);
     }
 
-    /// <summary>A new position with everything else carried over unchanged: what a leader writes as its last word.</summary>
-    /// <param name="stored">The value as stored; null, a bare number or garbage carries nothing over.</param>
+    /// <summary>Returns the stored record with a new LSN. The leader writes this as its final status.</summary>
+    /// <param name="stored">The stored value. If it is not a JSON object, the result contains only the LSN.</param>
     public static string WithOptime(string? stored, Lsn optime)
     {
         var record = new JsonObject { ["optime"] = optime.Value };

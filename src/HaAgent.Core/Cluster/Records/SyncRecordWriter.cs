@@ -4,11 +4,17 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>The value of <c>sync</c>: who may lead after the primary without losing a commit.</summary>
+/// <summary>
+/// Serializes the <c>/sync</c> key, which lists the members that can be promoted without losing a commit.
+/// </summary>
 public static class SyncRecordWriter
 {
-    /// <param name="quorum">How many of the others a candidate must hear; 0: each standby has every commit.</param>
-    /// <param name="standbys">In any order. The leader's own name is left out.</param>
+    /// <summary>Returns the JSON for the key.</summary>
+    /// <param name="quorum">
+    /// The number of other listed members that a candidate must compare itself with; 0 if every listed standby has
+    /// every commit.
+    /// </param>
+    /// <param name="standbys">The standby names, in any order. The leader's own name is omitted.</param>
     public static string Write(NodeName leader, int quorum, IEnumerable<string> standbys)
     {
         var names = string.Join(

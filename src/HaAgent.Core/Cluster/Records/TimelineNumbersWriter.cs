@@ -4,7 +4,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>The value of <c>haagent/timelines</c>: <c>{"highest":3,"current":3,"leader":"a","parent":1,"from":25623960}</c>. What is not known is 0.</summary>
+/// <summary>
+/// Serializes the <c>/haagent/timelines</c> key, for example
+/// <c>{"highest":3,"current":3,"leader":"a","parent":1,"from":25623960}</c>. Unknown numbers are written as 0.
+/// </summary>
 public static class TimelineNumbersWriter
 {
     public static string Write(TimelineNumbers numbers) =>

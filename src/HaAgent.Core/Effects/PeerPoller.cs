@@ -1,0 +1,61 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Effects;
+
+/// <summary>Polls the other members for their WAL positions, and reports each response as an event.</summary>
+internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopServices loop)
+{
+    /// <summary>Starts a poll in the background.</summary>
+    public void Start(NodeView view, ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
+    {
+        loop.Node.Apply(new PeersAsked(view.At));
+        loop.Background.Run(PollAllAsync(addresses, timeout));
+    }
+
+    private async Task PollAllAsync(ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
+    {
+        // The local position must be as recent as the positions that it is compared with.
+        var localProbe = loop.Faults.RunAsync("a probe of PostgreSQL", () =>
+            postgres.ProbeAsync(Instant.Now(loop.Clock) + timeout, CancellationToken.None)
+        );
+
+        // Poll each member separately, so that an unreachable member does not delay the other responses.
+        await Task.WhenAll([localProbe, .. addresses.Select(peer => PollOneAsync(peer, timeout))]);
+        loop.Node.Report(new PeersHeard());
+    }
+
+    private async Task PollOneAsync(PeerAddress peer, TimeSpan timeout)
+    {
+        // An exception is treated like a timeout: the member's state is unknown.
+        var unknown = new PeerReading(
+            peer.Name,
+            Instant.Now(loop.Clock),
+            new PeerAnswer.Unreachable(PeerSilence.TimedOut)
+        );
+        var readings = await loop.Faults.EvaluateAsync(
+            "a poll of the members",
+            () => peers.AskAsync([peer], timeout, CancellationToken.None),
+            fallback: [unknown]
+        );
+        foreach (var reading in readings)
+        {
+            EffectsLog.Answer(loop.Logger, reading.Name, Describe(reading.Answer));
+            loop.Node.Report(new PeerAnswered(reading));
+        }
+    }
+
+    private static string Describe(PeerAnswer response)
+    {
+        if (response is not PeerAnswer.Answered status)
+        {
+            return ((PeerAnswer.Unreachable)response).Why.ToString();
+        }
+
+        var role = status.InRecovery ? "in recovery" : "primary";
+        return $"{role} at {status.Timeline}:{status.Position}, {status.State}";
+    }
+}
