@@ -11,7 +11,9 @@ namespace HaAgent.Core.Effects;
 /// <summary>Executes decisions by dispatching each one to its handler.</summary>
 internal sealed class Executor(EffectHandlers handlers, FenceLadder ladder, ISettingsSource settings, LoopServices loop)
 {
-    /// <summary>Starts executing a decision and returns. The result arrives later as an event that wakes the loop.</summary>
+    /// <summary>
+    /// Starts executing a decision and returns. The result arrives later as an event that wakes the loop.
+    /// </summary>
     public void Perform(NodeView v, Decision decision)
     {
         handlers.Failsafe.Follow(v.State);

@@ -5,11 +5,11 @@ namespace HaAgent.Core.Pump;
 
 /// <summary>
 /// Catches unexpected exceptions in work that neither the lease nor fencing depends on, so that a bug there does not
-/// stop a healthy primary. Use it only on the loop's thread.
+/// stop a healthy primary. Use it only on the loop thread.
 /// </summary>
 /// <remarks>
 /// Each activity has its own backoff, which doubles from 1 s to 30 s. An exception during the backoff is counted but
-/// not logged. Callers that repeat I/O wait for the backoff first. docs/adr/0036-fault-barrier.md.
+/// not logged. Callers that repeat I/O wait for the backoff first. See docs/adr/0036-fault-barrier.md.
 /// </remarks>
 internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
 {
@@ -23,7 +23,9 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
 
     private Instant Now => Instant.Now(clock);
 
-    /// <returns>The result of <paramref name="work"/>, or <paramref name="fallback"/> if it throws.</returns>
+    /// <summary>
+    /// Runs <paramref name="work"/> and returns its result, or <paramref name="fallback"/> if it throws.
+    /// </summary>
     public T Evaluate<T>(string activity, Func<T> work, T fallback)
     {
         try
@@ -63,7 +65,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
         }
     }
 
-    /// <returns>False if <paramref name="work"/> threw.</returns>
+    /// <summary>Runs <paramref name="work"/>. Returns false if it throws.</summary>
     public async Task<bool> RunAsync(string activity, Func<Task> work)
     {
         try
@@ -94,11 +96,11 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
         InternalError(logger, activity, exception);
     }
 
-    /// <returns>The time until the activity should be retried; zero if it has not failed.</returns>
+    /// <summary>Returns the time until the activity should be retried; zero if it has not failed.</summary>
     public TimeSpan Backoff(string activity) =>
         _backoffs.TryGetValue(activity, out var last) && Now < last.Until ? last.Until - Now : TimeSpan.Zero;
 
-    /// <summary>Completes after <see cref="Backoff"/>, so at once if the activity has not failed.</summary>
+    /// <summary>Waits until the activity's backoff has ended. Completes immediately if there is none.</summary>
     public Task BackOffAsync(string activity, CancellationToken cancellation = default) =>
         Task.Delay(Backoff(activity), clock, cancellation);
 

@@ -12,7 +12,7 @@ internal static class SyncCandidates
     /// <summary>
     /// A streaming standby and the LSN that it has confirmed at the level of <c>synchronous_commit</c>.
     /// </summary>
-    private sealed record Candidate(Member Member, WalSender Sender, Lsn Confirmed);
+    private sealed record Candidate(Member Member, WalSender Sender, Lsn ConfirmedLsn);
 
     /// <summary>
     /// Returns the names of the standbys that should be synchronous, best first. In mode <c>on</c>, these are at most
@@ -31,7 +31,7 @@ internal static class SyncCandidates
             .OrderByDescending(candidate => candidate.Member.Tags.SyncPriority)
             // "sync" and "quorum" sort before "potential" and "async", so current synchronous standbys are kept.
             .ThenByDescending(candidate => candidate.Sender.SyncState, StringComparer.Ordinal)
-            .ThenByDescending(candidate => candidate.Confirmed.Value)
+            .ThenByDescending(candidate => candidate.ConfirmedLsn.Value)
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
             .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
             .ToList();
@@ -116,8 +116,8 @@ internal static class SyncCandidates
             return all;
         }
 
-        var reference = all.Count > 1 ? all.Max(candidate => candidate.Confirmed.Value) : own.Value;
-        return all.Where(candidate => new Lsn(reference).AheadOf(candidate.Confirmed) <= limit);
+        var reference = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : own.Value;
+        return all.Where(candidate => new Lsn(reference).AheadOf(candidate.ConfirmedLsn) <= limit);
     }
 
     private static WalSender? SenderOf(List<WalSender> streaming, NodeName name) =>

@@ -9,7 +9,9 @@ namespace HaAgent.Core.Settings;
 /// </remarks>
 public sealed record HaSettings
 {
-    /// <summary>The upper limit of timeout settings. .NET timers throw above 49 days, and some waits above 24.</summary>
+    /// <summary>
+    /// The upper limit of timeout settings. .NET timers throw above 49 days, and some waits above 24 days.
+    /// </summary>
     internal const int MaxTimeoutSeconds = 999_999;
 
     public static readonly HaSettings Default = new();

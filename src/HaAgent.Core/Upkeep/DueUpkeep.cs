@@ -8,7 +8,7 @@ namespace HaAgent.Core.Upkeep;
 /// <summary>Determines which housekeeping tasks are due. Does no I/O.</summary>
 internal static class DueUpkeep
 {
-    private static readonly ImmutableArray<(string Activity, Func<NodeView, NodeIdentity, Duty?> Due)> Checks =
+    private static readonly ImmutableArray<(string Activity, Func<NodeView, NodeIdentity, Duty?> GetIfDue)> Checks =
     [
         ("the check of the status record", (v, _) => StatusRecordDuty.Due(v)),
         ("the check of the failsafe record", FailsafeRecordDuty.Due),

@@ -164,7 +164,9 @@ internal static class SlotsDuty
     private static bool KeepsForNobody(NodeView v, SqlReading.Answered sql, WantedSlot user, SlotReading slot) =>
         !user.IsUsedHere && (slot.HasXmin ? v.LeaderIsAnother() || !sql.InRecovery : !slot.Restart.IsKnown);
 
-    /// <summary>Whether a logical slot is invalidated, differs from its configuration, or blocks slot synchronization.</summary>
+    /// <summary>
+    /// Whether a logical slot is invalidated, differs from its configuration, or blocks slot synchronization.
+    /// </summary>
     private static bool IsUselessLogical(NodeView v, SqlReading.Answered sql, ClusterState cluster, SlotReading slot)
     {
         if (slot.IsPhysical || slot.Active || !MayDrop(v, cluster, slot))

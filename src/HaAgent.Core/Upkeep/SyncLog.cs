@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Upkeep;
 
-/// <summary>Log lines about synchronous replication.</summary>
+/// <summary>Log messages about synchronous replication.</summary>
 internal static partial class SyncLog
 {
     [LoggerMessage(

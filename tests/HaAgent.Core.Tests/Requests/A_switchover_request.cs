@@ -182,7 +182,7 @@ public class A_switchover_request
         var told = Assert.IsType<TicketState.Finished>(await ticket.Finished);
         Assert.Equal(503, told.Code);
         Assert.Contains(
-            "did not confirm the request, which may be carried out all the same",
+            "did not confirm the request, but it may still be executed",
             told.Text,
             StringComparison.Ordinal
         );

@@ -8,17 +8,17 @@ public class A_replica_method
     [Theory]
     [InlineData(
         """
-{ "restore": { "command": "wal-g 'fetch it'", "retries": 3, "fast": true, "slow": false,
-"no_leader": 1, "host": null, "role": "x" } }
-""",
+            { "restore": { "command": "wal-g 'fetch it'", "retries": 3, "fast": true, "slow": false,
+            "no_leader": 1, "host": null, "role": "x" } }
+            """,
         "fetch it|--retries=3|--fast=True|--slow=False|--no_leader=1|--host=None|"
             + "--scope=demo|--role=replica|--datadir=/d|--connstring=host=a"
     )]
     [InlineData(
         """
-{ "restore": { "command": "pgbackrest --delta restore", "keep_data": true, "no_params": true,
-"no_leader": true, "stanza": "demo" } }
-""",
+            { "restore": { "command": "pgbackrest --delta restore", "keep_data": true, "no_params": true,
+            "no_leader": true, "stanza": "demo" } }
+            """,
         "--delta|restore|--stanza=demo"
     )]
     [InlineData("{}", "--scope=demo|--role=replica|--datadir=/d|--connstring=host=a")]

@@ -165,7 +165,8 @@ public class Ha_settings
     {
         var settings = Accepted(
             """
-            {"maximum_lag_on_failover":"1MB","master_start_timeout":60,"primary_stop_timeout":"30","master_stop_timeout":99,
+            {"maximum_lag_on_failover":"1MB","master_start_timeout":60,
+            "primary_stop_timeout":"30","master_stop_timeout":99,
              "pause":"on","check_timeline":1,"max_timelines_history":"7","member_slots_ttl":"1h",
              "postgresql":{"use_slots":"off","use_pg_rewind":"yes","pg_ctl_timeout":90,
              "remove_data_directory_on_rewind_failure":true}}

@@ -51,7 +51,8 @@ public class The_effective_postgresql_section
         var dynamic = JsonNode
             .Parse(
                 """
-                {"postgresql":{"use_slots":false,"use_pg_rewind":true,"pg_hba":["a","b"],"data_dir":"/evil","listen":"x:1",
+                {"postgresql":{"use_slots":false,"use_pg_rewind":true,"pg_hba":["a","b"],
+                "data_dir":"/evil","listen":"x:1",
                  "parameters":{"max_connections":200,"work_mem":"4MB","Log_Statement":"all","port":1}}}
                 """
             )!
