@@ -168,8 +168,7 @@ public class A_switchover_request
             mailbox,
             failsafe,
             jobs: null!,
-            node,
-            background
+            new LoopServices(node, background, TimeProvider.System, NullLogger.Instance)
         );
         var ticket = mailbox.Post(
             new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null)
@@ -183,7 +182,7 @@ public class A_switchover_request
         var told = Assert.IsType<TicketState.Finished>(await ticket.Finished);
         Assert.Equal(503, told.Code);
         Assert.Contains(
-            "did not confirm the request, which may be carried out all the same",
+            "did not confirm the request, but it may still be executed",
             told.Text,
             StringComparison.Ordinal
         );
