@@ -7,10 +7,11 @@ using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Changes <c>synchronous_standby_names</c>, and waits until it is in force.</summary>
+/// <summary>Changes <c>synchronous_standby_names</c> and waits until the new value is in effect.</summary>
 /// <remarks>
-/// Commits may be waiting for this. So it changes one line of the file, and does not check the whole configuration as <see
-/// cref="ConfigurationApply"/> does. It asks through the probe, whose connection is open already: new ones may all be taken by waiting clients.
+/// Commits may be waiting for the change, so this class edits one line of the file and skips the full check that
+/// <see cref="ConfigurationApply"/> performs. It polls through the probe's open connection, because waiting clients may
+/// occupy all other connection slots.
 /// </remarks>
 internal sealed class CommitNamesChange(ServerContext context, Observer observer)
 {
@@ -20,23 +21,29 @@ internal sealed class CommitNamesChange(ServerContext context, Observer observer
     public async Task<StepResult> RunAsync(string names, CancellationToken stop)
     {
         string? overridden = null;
-        var result = await Steps
-            .RunAsync(context, "changing " + CommitNamesSetting.Parameter, isRoutine: true, async () =>
+        var result = await Steps.RunAsync(
+            context,
+            "changing " + CommitNamesSetting.Parameter,
+            isRoutine: true,
+            async () =>
             {
                 if (!context.CommitNames.Put(names, context.Files.ConfPath(context.Configuration)))
                 {
-                    return "the server's configuration file was not written by the agent yet";
+                    return "the agent has not generated the server's configuration file yet";
                 }
 
                 overridden = Overridden(names);
-                return overridden is null ? await ReloadAsync(names, stop).ConfigureAwait(false) : null;
-            })
-            .ConfigureAwait(false);
+                return overridden is null ? await ReloadAsync(names, stop) : null;
+            }
+        );
         return overridden is null ? result : StepResult.Failed(overridden, result.Took);
     }
 
-    /// <summary>On a primary ALTER SYSTEM stands: it may be an operator's way out of an emergency.</summary>
-    /// <returns>What is wrong; null: nothing is.</returns>
+    /// <summary>
+    /// Handles a value set by ALTER SYSTEM. The value is removed on a server that is not yet a primary. On a primary it
+    /// is kept, because the operator may have set it in an emergency.
+    /// </summary>
+    /// <returns>A description of the conflict, or null if the generated file determines the value.</returns>
     private string? Overridden(string names)
     {
         if (PgControlFile.Read(context.DataDirectory).State != ControlState.InProduction)
@@ -68,7 +75,7 @@ internal sealed class CommitNamesChange(ServerContext context, Observer observer
         var until = context.Now + InForceWithin;
         while (true)
         {
-            var reading = await observer.AnswerAsync(until, stop).ConfigureAwait(false);
+            var reading = await observer.AnswerAsync(until, stop);
             if (reading.Sql is SqlReading.Answered answered && answered.SynchronousStandbyNames == names)
             {
                 if (before == names)
@@ -83,7 +90,7 @@ internal sealed class CommitNamesChange(ServerContext context, Observer observer
 
                 if (!answered.InRecovery && names.Length > 0)
                 {
-                    await LetStandbysAnswerAsync(stop).ConfigureAwait(false);
+                    await LetStandbysAnswerAsync(stop);
                 }
 
                 return null;
@@ -91,26 +98,24 @@ internal sealed class CommitNamesChange(ServerContext context, Observer observer
 
             if (context.Now >= until)
             {
-                return $"PostgreSQL was told to reload, and '{names}' is not in force after {InForceWithin.TotalSeconds:0} s";
+                return $"'{names}' is not in effect {InForceWithin.TotalSeconds:0} s after PostgreSQL was reloaded";
             }
 
-            await Task.Delay(LookEvery, context.Clock, stop).ConfigureAwait(false);
+            await Task.Delay(LookEvery, context.Clock, stop);
         }
     }
 
     /// <summary>
-    /// Commits that wait go on when one of the new standbys answers. One that has everything already would not answer before there is more
-    /// WAL, or its <c>wal_receiver_status_interval</c> of 10 s is over. So this writes a little.
+    /// Writes a small amount of WAL so that the new synchronous standbys reply, which releases waiting commits. A
+    /// standby that is caught up would otherwise not reply until its <c>wal_receiver_status_interval</c> (10 s by
+    /// default) expires.
     /// </summary>
     private async Task LetStandbysAnswerAsync(CancellationToken stop)
     {
-        var session = await context.ConnectAsync(InForceWithin, stop).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
-        {
-            await session.ExecuteAsync(PostgresQueries.WaitForNoStandby).ConfigureAwait(false);
-            await session.ExecuteAsync(PostgresQueries.WriteLittle).ConfigureAwait(false);
-            await Task.Delay(StandbyProgress.UntilAllHaveReloaded, context.Clock, stop).ConfigureAwait(false);
-            await session.ExecuteAsync(PostgresQueries.WriteLittle).ConfigureAwait(false);
-        }
+        await using var session = await context.ConnectAsync(InForceWithin, stop);
+        await session.ExecuteAsync(PostgresQueries.WaitForNoStandby);
+        await session.ExecuteAsync(PostgresQueries.WriteLittle);
+        await Task.Delay(StandbyProgress.UntilAllHaveReloaded, context.Clock, stop);
+        await session.ExecuteAsync(PostgresQueries.WriteLittle);
     }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Server;
 using HaAgent.Guard;
 using HaAgent.Postgres.Config;
@@ -16,7 +17,10 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
     private static readonly TimeSpan ReloadSeenWithin = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Once a file was changed, the server is told to reload, even after a failure or when <paramref name="stop"/> is signalled.</summary>
+    /// <summary>
+    /// Applies the configuration. Once a file has changed, the server is reloaded even if a later step fails or the
+    /// call is canceled.
+    /// </summary>
     public async Task<ApplyResult> RunAsync(ApplyPlan plan, CancellationToken stop)
     {
         WalSource? follow;
@@ -34,78 +38,89 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
             planner.Forget();
         }
 
+        return await WriteAndReloadAsync(plan, follow, stop);
+    }
+
+    private async Task<ApplyResult> WriteAndReloadAsync(ApplyPlan plan, WalSource? follow, CancellationToken stop)
+    {
         var (owed, reloaded) = (false, false);
         SqlSession? session = null;
         try
         {
-            (session, var catalog, var silence) =
-                context.Postmaster.Process is ServerProcess.Running && !plan.Starting
-                    ? await AskAsync(stop).ConfigureAwait(false)
-                    : (null, null, "");
-            var files = await planner
-                .MakeAsync(
-                    await context.Binary.AskAsync(stop).ConfigureAwait(false),
-                    catalog ?? await knowledge.OfInstalledAsync(stop).ConfigureAwait(false),
-                    plan.IsPrimary,
-                    follow,
-                    stop
-                )
-                .ConfigureAwait(false);
+            var canConnect = context.Postmaster.Process is ServerProcess.Running && !plan.Starting;
+            (session, var catalog, var silence) = canConnect ? await AskAsync(stop) : (null, null, "");
+            var files = await PlanFilesAsync(plan, catalog, follow, stop);
             owed = Write(files) || plan.Force;
             if (!HasPostmaster())
             {
                 owed = false;
-                return new(true, false, [], "");
+                return Succeeded(reloaded: false, pending: []);
             }
 
-            if (context.IsFirstComparison() && !owed)
-            {
-                PgLog.NothingToReload(context.Log);
-            }
-
+            LogIfNothingToReload(owed);
             if (session is null)
             {
                 reloaded = owed && Reload();
                 owed = false;
-                return silence.Length == 0 ? new(true, reloaded, [], "") : Failed(reloaded, silence);
+                return silence.Length == 0 ? Succeeded(reloaded, pending: []) : Failed(reloaded, silence);
             }
 
             var report = new ConfigurationReport(session, context);
             if (owed)
             {
-                await report.BeginAsync().ConfigureAwait(false);
-                reloaded = await ReloadAsync(session, stop).ConfigureAwait(false);
+                await report.BeginAsync();
+                reloaded = await ReloadAsync(session, stop);
                 owed = false;
-                await report.ChangesAsync().ConfigureAwait(false);
+                await report.ChangesAsync();
             }
 
-            await report.SaveTakenAsync().ConfigureAwait(false);
-            return new(true, reloaded, await report.PendingAsync(files.Parameters).ConfigureAwait(false), "");
+            await report.SaveTakenAsync();
+            return Succeeded(reloaded, await report.PendingAsync(files.Parameters));
         }
-        catch (NpgsqlException e)
+        catch (Exception e)
+            when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
         {
-            return Failed(reloaded, SqlErrors.Describe(e));
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
-        {
-            return Failed(reloaded, e.Message);
+            return Failed(reloaded, e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message);
         }
         finally
         {
             if (owed)
             {
-                // The files are written, and the next call will find no difference. So the server must reload now.
+                // The next call will find the files unchanged, so the server must be reloaded now.
                 Reload();
             }
 
             if (session is not null)
             {
-                await session.DisposeAsync().ConfigureAwait(false);
+                await session.DisposeAsync();
             }
         }
     }
 
-    /// <summary>A session and the server's parameters, or the reason why there are none. The files are written in either case.</summary>
+    private async Task<FilePlan> PlanFilesAsync(
+        ApplyPlan plan,
+        ParameterCatalog? catalog,
+        WalSource? follow,
+        CancellationToken stop
+    )
+    {
+        var binary = await context.Binary.AskAsync(stop);
+        catalog ??= await knowledge.OfInstalledAsync(stop);
+        return await planner.MakeAsync(binary, catalog, plan.IsPrimary, follow, stop);
+    }
+
+    private void LogIfNothingToReload(bool owed)
+    {
+        if (context.IsFirstComparison() && !owed)
+        {
+            PgLog.NothingToReload(context.Log);
+        }
+    }
+
+    /// <summary>
+    /// Opens a session and reads the parameter catalog. A failure is returned instead of thrown, because the files must
+    /// be written in either case.
+    /// </summary>
     private async Task<(SqlSession? Session, ParameterCatalog? Catalog, string Silence)> AskAsync(
         CancellationToken stop
     )
@@ -114,8 +129,8 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
         string silence;
         try
         {
-            session = await context.ConnectAsync(SqlWithin, stop).ConfigureAwait(false);
-            return (session, await knowledge.OfRunningAsync(session).ConfigureAwait(false), "");
+            session = await context.ConnectAsync(SqlWithin, stop);
+            return (session, await knowledge.OfRunningAsync(session), "");
         }
         catch (NpgsqlException e)
         {
@@ -128,7 +143,7 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
 
         if (session is not null)
         {
-            await session.DisposeAsync().ConfigureAwait(false);
+            await session.DisposeAsync();
         }
 
         return (null, null, silence);
@@ -155,20 +170,21 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
     }
 
     /// <summary>
-    /// Sends SIGHUP and waits until a backend (that of our session) has read the files again. From then on pg_settings is up to date.
+    /// Sends SIGHUP and waits until the session's backend has reread the files, so that <c>pg_settings</c> is up to
+    /// date.
     /// </summary>
     private async Task<bool> ReloadAsync(SqlSession session, CancellationToken stop)
     {
-        var before = await LoadedAtAsync(session).ConfigureAwait(false);
+        var before = await LoadedAtAsync(session);
         if (!Reload())
         {
             return false;
         }
 
         var until = context.Now + ReloadSeenWithin;
-        while (context.Now < until && await LoadedAtAsync(session).ConfigureAwait(false) <= before)
+        while (context.Now < until && await LoadedAtAsync(session) <= before)
         {
-            await Task.Delay(LookEvery, context.Clock, stop).ConfigureAwait(false);
+            await Task.Delay(LookEvery, context.Clock, stop);
         }
 
         return true;
@@ -181,9 +197,10 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
     }
 
     private static async Task<double> LoadedAtAsync(SqlSession session) =>
-        (await session.QueryAsync(PostgresQueries.ConfigurationLoadedAt).ConfigureAwait(false)) is [[double at]]
-            ? at
-            : 0;
+        (await session.QueryAsync(PostgresQueries.ConfigurationLoadedAt)) is [[double at]] ? at : 0;
+
+    private static ApplyResult Succeeded(bool reloaded, ImmutableArray<PendingParameter> pending) =>
+        new(true, reloaded, pending, "");
 
     private ApplyResult Failed(bool reloaded, string detail)
     {

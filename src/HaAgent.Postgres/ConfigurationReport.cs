@@ -7,22 +7,26 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres;
 
 /// <summary>
-/// The result of a configuration change, as the running server reports it: what changed, what needs a restart, and what was refused.
+/// Queries the running server for the result of a configuration change: which parameters changed, which need a restart,
+/// and which were rejected.
 /// </summary>
 internal sealed class ConfigurationReport(SqlSession session, ServerContext context)
 {
-    /// <summary>Parts of names whose values are not logged: commands and connection strings hold secrets, and parameters of extensions may.</summary>
+    /// <summary>
+    /// Values of parameters whose names contain one of these are not logged. Commands, connection strings and extension
+    /// parameters may contain secrets.
+    /// </summary>
     private static readonly string[] NotShown = ["_command", "_conninfo", "."];
 
     private Dictionary<string, string> _before = [];
 
-    /// <summary>Remembers what applies before a reload.</summary>
-    public async Task BeginAsync() => _before = await SettingsAsync().ConfigureAwait(false);
+    /// <summary>Records the settings in effect before a reload.</summary>
+    public async Task BeginAsync() => _before = await SettingsAsync();
 
-    /// <summary>Says what the reload has changed.</summary>
+    /// <summary>Logs the parameters that the reload changed.</summary>
     public async Task ChangesAsync()
     {
-        var now = await SettingsAsync().ConfigureAwait(false);
+        var now = await SettingsAsync();
         foreach (var (name, value) in now.OrderBy(pair => pair.Key, StringComparer.Ordinal))
         {
             if (_before.TryGetValue(name, out var old) && old != value)
@@ -35,38 +39,50 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         }
     }
 
-    /// <summary>Copies the files as they are, if the server would start with these access rules. A later start may need them.</summary>
+    /// <summary>
+    /// Backs up the configuration files if the server accepts the current <c>pg_hba.conf</c>. A later start may need to
+    /// restore them.
+    /// </summary>
     public async Task SaveTakenAsync()
     {
-        // Read the file before asking the server: while it starts, another job may write rules that it refuses.
+        // Read the files before querying the server: during a start, another job may write rules that the server
+        // rejects.
         var files = context.Copies.Remember(context.Configuration);
-        if (await TakesHbaAsync().ConfigureAwait(false))
+        if (await TakesHbaAsync())
         {
             context.Copies.Save(files);
         }
     }
 
-    /// <summary>Finds what needs a restart, and logs what the server refuses in any file.</summary>
+    /// <summary>Returns the parameters that need a restart, and logs the errors in all configuration files.</summary>
     public async Task<ImmutableArray<PendingParameter>> PendingAsync(ServerParameters parameters)
     {
-        // The order matters: the session knows about restarts only after it has read the files.
-        var files = await session.QueryAsync(PostgresQueries.FileSettings).ConfigureAwait(false);
-        var waiting = await session.QueryAsync(PostgresQueries.PendingRestart).ConfigureAwait(false);
+        // The order matters: the session sets pending_restart only after it has read the files.
+        var files = await session.QueryAsync(PostgresQueries.FileSettings);
+        var waiting = await session.QueryAsync(PostgresQueries.PendingRestart);
         var pending = ImmutableArray.CreateBuilder<PendingParameter>();
         var byOthers = new List<string>();
         foreach (var row in waiting)
         {
-            var name = (string)row[0]!; // never null, like vartype and setting
+            var name = (string)row[0]!;
             if (name == "hot_standby" || RecoveryParameters.Contains(name))
             {
                 continue;
             }
 
-            var about = new ParameterRow(name, (string)row[3]!, (string?)row[2], null, null, [], "postmaster");
+            var about = new ParameterRow(
+                name,
+                (string)row[3]!,
+                (string?)row[2],
+                Minimum: null,
+                Maximum: null,
+                Values: [],
+                Context: "postmaster"
+            );
             var old = ParameterValue.ForPeople((string)row[1]!, about.Unit);
             var entry = files.LastOrDefault(file => name.Equals((string?)file[0], StringComparison.OrdinalIgnoreCase));
             var next = ControlledParameters.IsOnCommandLine(name)
-                ? parameters.Values[name] // whatever a file says
+                ? parameters.Values[name] // The command line overrides all files.
                 : (string?)entry?[1] ?? (string?)row[4] ?? "?";
             if (ParameterValue.ForPeople(next, about) is var text && text != old)
             {
@@ -86,6 +102,13 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
             }
         }
 
+        LogPendingRestart(pending, byOthers);
+        Complain(files, [.. waiting.Select(row => ((string)row[0]!).ToLowerInvariant())]);
+        return pending.ToImmutable();
+    }
+
+    private void LogPendingRestart(IEnumerable<PendingParameter> pending, List<string> byOthers)
+    {
         foreach (var (name, old, next) in pending)
         {
             if (context.IsNews($"{name} {old} {next}"))
@@ -107,17 +130,15 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         {
             PgLog.ChangedByOthers(context.Log, names);
         }
-
-        Complain(files, [.. waiting.Select(row => ((string)row[0]!).ToLowerInvariant())]);
-        return pending.ToImmutable();
     }
 
-    /// <summary>Whether a parameter needs a restart because somebody changed it in another file, or with ALTER SYSTEM.</summary>
-    /// <param name="isOurs">The value in force is from the agent's file.</param>
-    /// <param name="willBeOurs">So is the next one.</param>
+    /// <summary>Whether the pending change was made outside the agent, in another file or with ALTER SYSTEM.</summary>
+    /// <param name="isOurs">Whether the value in effect comes from the generated file.</param>
+    /// <param name="willBeOurs">Whether the pending value comes from the generated file.</param>
     private static bool IsByOthers(string name, bool isOurs, bool willBeOurs, ServerParameters parameters)
     {
-        // A parameter that the configuration does not name any more gets another file's value, or none. Nobody else has changed it.
+        // A parameter removed from the configuration falls back to another file or to its default. That is not an
+        // external change.
         var isGivenUp = isOurs && !parameters.Values.ContainsKey(name);
         return !willBeOurs && !isGivenUp && !ControlledParameters.IsOnCommandLine(name);
     }
@@ -125,12 +146,12 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
     /// <summary>Whether the server accepts the rules in <c>pg_hba.conf</c>. If not, the reason is logged.</summary>
     private async Task<bool> TakesHbaAsync()
     {
-        var lines = await session.QueryAsync(PostgresQueries.HbaLines).ConfigureAwait(false);
+        var lines = await session.QueryAsync(PostgresQueries.HbaLines);
         var wrong = lines.FindAll(row => row[2] is true);
         foreach (var row in wrong)
         {
             context.Warn(
-                $"pg_hba.conf line {row[0]}: {row[1]}. PostgreSQL takes no rule of the file and goes on with those before it: "
+                $"pg_hba.conf line {row[0]}: {row[1]}. PostgreSQL rejects the whole file and keeps the previous rules: "
                     + "correct postgresql.pg_hba"
             );
         }
@@ -138,7 +159,7 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         if (lines.Count == 0)
         {
             context.Warn(
-                "pg_hba.conf holds no rule. PostgreSQL does not take such a file and goes on with the rules before it: "
+                "pg_hba.conf contains no rules. PostgreSQL rejects such a file and keeps the previous rules: "
                     + "correct postgresql.pg_hba"
             );
         }
@@ -146,18 +167,19 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         return lines.Count > 0 && wrong.Count == 0;
     }
 
-    private void Complain(List<object?[]> files, HashSet<string> waiting)
+    private void Complain(List<object?[]> files, HashSet<string> pendingNames)
     {
         foreach (var row in files)
         {
-            // Without a file, the entry is about a removed setting that needs a restart, for example after a promotion the end of recovery.
+            // An entry without a file refers to a removed setting that needs a restart, such as a recovery setting
+            // after a promotion.
             if (
                 row is [var name, _, string error, string file, var line, _]
-                && !(name is string known && waiting.Contains(known))
+                && !(name is string known && pendingNames.Contains(known))
             )
             {
                 context.Warn(
-                    $"{file} line {line}: PostgreSQL does not take {name ?? "this"} ({error}). A server with it there may not start: "
+                    $"{file} line {line}: PostgreSQL rejects {name ?? "this line"} ({error}). The next start may fail: "
                         + "correct it (ALTER SYSTEM RESET, for postgresql.auto.conf) and reload"
                 );
             }
@@ -166,7 +188,7 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
 
     private async Task<Dictionary<string, string>> SettingsAsync()
     {
-        var rows = await session.QueryAsync(PostgresQueries.Settings).ConfigureAwait(false);
+        var rows = await session.QueryAsync(PostgresQueries.Settings);
         return rows.ToDictionary(
             row => (string)row[0]!,
             row => ParameterValue.ForPeople((string?)row[1] ?? "", (string?)row[2])

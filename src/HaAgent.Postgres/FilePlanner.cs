@@ -4,17 +4,23 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Decides the content of a server's files: the configured settings, without those that this server would refuse.</summary>
+/// <summary>
+/// Computes the content of a server's configuration files: the configured settings, without those that the server would
+/// reject.
+/// </summary>
 internal sealed class FilePlanner(ServerContext context)
 {
     private readonly ParameterTrial _trial = new(context.Runner, () => context.Configuration, context.Warn);
 
-    /// <summary>The operator has asked for a reload, so settings that were refused are tried again.</summary>
+    /// <summary>
+    /// Makes the next plan validate rejected settings again. Called when the operator requests a reload.
+    /// </summary>
     public void Forget() => _trial.Forget();
 
-    /// <param name="catalog">Of the server that is to read the files.</param>
-    /// <param name="isPrimary">What it is, or is to be started as.</param>
-    /// <param name="follow">For a standby: whom to stream from.</param>
+    /// <summary>Builds the plan for the current configuration.</summary>
+    /// <param name="catalog">The catalog of the server that will read the files.</param>
+    /// <param name="isPrimary">The server's current or intended role.</param>
+    /// <param name="follow">The WAL source of a standby, or null if there is none.</param>
     public async Task<FilePlan> MakeAsync(
         ServerBinary.Known? binary,
         ParameterCatalog catalog,
@@ -28,22 +34,14 @@ internal sealed class FilePlanner(ServerContext context)
             configuration.Parameters(isPrimary, leadsStandbyCluster: follow?.Remote is not null),
             context.Warn
         );
-        var recovery =
-            isPrimary ? configuration.RecoveryConf.Clear()
-            : follow?.Remote is not null && configuration.StandbyApplyDelay is { } delay
-                ? configuration.RecoveryConf.SetItem("recovery_min_apply_delay", delay)
-            : configuration.RecoveryConf;
+        var recovery = isPrimary ? configuration.RecoveryConf.Clear() : GetRecoverySettings(configuration, follow);
         var refused = binary is null
             ? ImmutableHashSet<string>.Empty
-            : await _trial
-                .RefusedAsync(binary, Together(parameters, recovery, binary.Version), stop)
-                .ConfigureAwait(false);
+            : await _trial.RefusedAsync(binary, Together(parameters, recovery, binary.Version), stop);
 
         // Read each time, because a standby learns new limits while it replays its primary's WAL.
-        var floors = isPrimary
-            ? new Dictionary<string, long>()
-            : await context.ControlData.LimitsOfPrimaryAsync(stop).ConfigureAwait(false);
-        return new(
+        var floors = isPrimary ? new Dictionary<string, long>() : await context.ControlData.LimitsOfPrimaryAsync(stop);
+        return new FilePlan(
             configuration,
             ServerParameters.Of(parameters, recovery, refused, floors, context.Warn),
             binary?.Version ?? context.Binary.LastVersion,
@@ -51,6 +49,14 @@ internal sealed class FilePlanner(ServerContext context)
             follow
         );
     }
+
+    private static ImmutableSortedDictionary<string, string> GetRecoverySettings(
+        PostgresEffectiveConfiguration configuration,
+        WalSource? follow
+    ) =>
+        follow?.Remote is not null && configuration.StandbyApplyDelay is { } delay
+            ? configuration.RecoveryConf.SetItem("recovery_min_apply_delay", delay)
+            : configuration.RecoveryConf;
 
     private static Dictionary<string, string> Together(
         SortedDictionary<string, string> parameters,

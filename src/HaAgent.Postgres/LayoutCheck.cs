@@ -10,12 +10,15 @@ namespace HaAgent.Postgres;
 /// </summary>
 internal static class LayoutCheck
 {
-    /// <summary>Where Debian's <c>pg_createcluster</c> puts configuration files: <c>VERSION/NAME</c> below it.</summary>
+    /// <summary>
+    /// Debian's <c>pg_createcluster</c> creates configuration directories as <c>VERSION/NAME</c> below this path.
+    /// </summary>
     private const string Debian = "/etc/postgresql";
 
-    /// <param name="dynamicConfig">As far as known: it may name <c>custom_conf</c>.</param>
-    /// <param name="debian">Another folder than Debian's, for tests.</param>
-    /// <returns>Null when there is no problem, or when a server runs already, because that needs its agent.</returns>
+    /// <summary>Returns a description of the problem.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration known so far, which may set <c>custom_conf</c>.</param>
+    /// <param name="debian">Overrides Debian's directory in tests.</param>
+    /// <returns>Null if there is no problem, or if a server is already running and therefore needs its agent.</returns>
     public static string? Find(PostgresOptions options, JsonObject dynamicConfig, string debian = Debian)
     {
         if (
@@ -40,7 +43,10 @@ internal static class LayoutCheck
             ?? (File.Exists(layout.OperatorsFile(configuration)) ? null : Elsewhere(options, debian));
     }
 
-    /// <summary>What <see cref="Find"/> has found, with the setting that is to blame. The text begins with it, or with the file that is to blame.</summary>
+    /// <summary>
+    /// Returns the result of <see cref="Find"/> as an exception. The message begins with the responsible setting or
+    /// file.
+    /// </summary>
     public static ConfigurationException? FindMistake(PostgresOptions options, JsonObject dynamicConfig)
     {
         if (Find(options, dynamicConfig) is not { } text)
@@ -53,7 +59,9 @@ internal static class LayoutCheck
             : new(text + ".");
     }
 
-    /// <summary>The data directory is there and has no configuration: Debian's tools keep it in a folder of its own.</summary>
+    /// <summary>
+    /// For a data directory without configuration files, checks whether Debian keeps them in a separate directory.
+    /// </summary>
     private static string? Elsewhere(PostgresOptions options, string debian)
     {
         var readable = new EnumerationOptions { IgnoreInaccessible = true };
@@ -67,12 +75,15 @@ internal static class LayoutCheck
                 DataDirectoryOf(folder) is { } place && ServerLayout.IsSame(place, options.DataDirectory)
             )
                 is { } found
-            ? $"postgresql.config_dir = '{options.ConfigDirectory}': holds no configuration of PostgreSQL. That of '{options.DataDirectory}' is in "
+            ? $"postgresql.config_dir = '{options.ConfigDirectory}': contains no PostgreSQL configuration. The configuration of '{options.DataDirectory}' is in "
                 + $"{found}: set postgresql.config_dir to it"
             : null;
     }
 
-    /// <summary>Also null for the files of another user's cluster: they may not be read, and are not the ones that are looked for.</summary>
+    /// <summary>
+    /// Returns null if the setting is absent or the file is unreadable. An unreadable file belongs to another user's
+    /// cluster.
+    /// </summary>
     private static string? DataDirectoryOf(string configDirectory)
     {
         try

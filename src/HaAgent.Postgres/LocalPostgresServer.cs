@@ -12,10 +12,19 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres;
 
-/// <summary>The PostgreSQL of this host. This class combines the parts, and none of them decides anything.</summary>
+/// <summary>
+/// Implements <see cref="IPostgresServer"/> for the PostgreSQL server on this host. It only delegates to the other
+/// classes of this project, and makes no HA decisions.
+/// </summary>
 /// <remarks>
-/// Jobs run on the thread pool, so that a slow disk never blocks the caller. Disposing does not stop the server: it continues to run, and the
-/// next agent takes it over.
+/// The event loop calls this class from a single-threaded <see cref="SynchronizationContext"/> that must never block.
+/// Jobs are therefore started with <c>Task.Run</c>, and the code below them has no context to capture and needs no
+/// <c>ConfigureAwait(false)</c>. The exceptions are the waits whose timeouts must work even if the thread pool is
+/// exhausted: <see cref="ProbeAsync"/>, <see cref="WaitForExitAsync"/> and calls to the disk thread. They start on the
+/// caller's thread and use <c>ConfigureAwait(false)</c>.
+/// <para>
+/// Disposing does not stop the server. It keeps running, and the next agent adopts it.
+/// </para>
 /// </remarks>
 public sealed class LocalPostgresServer : IPostgresServer
 {
@@ -41,29 +50,29 @@ public sealed class LocalPostgresServer : IPostgresServer
     private LocalPostgresServer(ServerContext context)
     {
         _context = context;
-        var knowledge = _knowledge = new ParameterKnowledge(context.Binary, context.DataDirectory);
-        _observer = new(context);
+        _knowledge = new ParameterKnowledge(context.Binary, context.DataDirectory);
+        _observer = new Observer(context);
         var planner = new FilePlanner(context);
-        _start = new(context, _observer, knowledge, planner);
-        _apply = new(context, knowledge, planner);
-        _commitNames = new(context, _observer);
-        _waits = new(context);
-        _commands = new(context);
-        _removal = new(context);
-        _creation = new(context, _removal, new(context, _removal, planner, knowledge));
-        _replica = new(context, _removal);
-        _divergence = new(context);
-        _divergedWal = new(context);
-        _rewind = new(context, SaveDivergedWalAsync);
-        _slotCopy = new(context);
-        _remote = new(context);
+        _start = new PostmasterStart(context, _observer, _knowledge, planner);
+        _apply = new ConfigurationApply(context, _knowledge, planner);
+        _commitNames = new CommitNamesChange(context, _observer);
+        _waits = new ServerWaits(context);
+        _commands = new SqlCommands(context);
+        _removal = new DataDirectoryRemoval(context);
+        _creation = new ClusterCreation(context, _removal, new CustomBootstrap(context, _removal, planner, _knowledge));
+        _replica = new ReplicaCreation(context, _removal);
+        _divergence = new Divergence(context);
+        _divergedWal = new DivergedWalSaver(context);
+        _rewind = new PgRewind(context, SaveDivergedWalAsync);
+        _slotCopy = new LogicalSlotCopy(context);
+        _remote = new RemotePrimary(context);
     }
 
     public PostgresReading Latest => _context.Board.Latest;
 
     /// <summary>
-    /// HaAgent has started a server from this data directory before, because the log of that start lies beside it. Also true when the disk does
-    /// not answer in time.
+    /// Whether HaAgent has started a server from this data directory before, as shown by the postmaster log file. Also
+    /// true if the disk does not respond within one second.
     /// </summary>
     public async Task<bool> WasStartedByAnAgentAsync()
     {
@@ -85,15 +94,20 @@ public sealed class LocalPostgresServer : IPostgresServer
         remove => _context.Board.Changed -= value;
     }
 
-    /// <summary>What the configuration amounts to now.</summary>
+    /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
 
-    /// <summary>The server's parameter catalog as last read; null if no server has answered yet.</summary>
+    /// <summary>The server's parameter catalog as last read, or null if no server has been queried yet.</summary>
     public IParameterCatalog? Catalog => _knowledge.Complete;
 
-    /// <summary>Opens it, and looks at the server once. A server that runs already is taken over.</summary>
-    /// <param name="dynamicConfig">The dynamic configuration known so far; empty if none.</param>
-    /// <param name="postmasterLog">Of the postmaster's coming and going; null: the other one.</param>
+    /// <summary>
+    /// Kills orphaned processes, adopts a running server, and takes the first reading. Performs blocking I/O, so call
+    /// it before the event loop starts.
+    /// </summary>
+    /// <param name="dynamicConfig">The dynamic configuration known so far. Empty if there is none.</param>
+    /// <param name="postmasterLog">
+    /// The logger for starts and stops of the postmaster. Null to use <paramref name="log"/>.
+    /// </param>
     public static async Task<LocalPostgresServer> OpenAsync(
         PostgresOptions options,
         JsonObject dynamicConfig,
@@ -102,29 +116,29 @@ public sealed class LocalPostgresServer : IPostgresServer
         ILogger? postmasterLog = null
     )
     {
-        var server = new LocalPostgresServer(new(options, dynamicConfig, clock, log, postmasterLog ?? log));
-        foreach (var tool in await OrphanedTools.EndAsync(options.DataDirectory, clock).ConfigureAwait(false))
+        var server = new LocalPostgresServer(
+            new ServerContext(options, dynamicConfig, clock, log, postmasterLog ?? log)
+        );
+        foreach (var tool in await OrphanedTools.EndAsync(options.DataDirectory, clock))
         {
             PgLog.OrphanEnded(log, tool);
         }
 
         server._context.Postmaster.AdoptByScan();
-        if (await server._context.Postmaster.EndLeftoversAsync().ConfigureAwait(false) is > 0 and var left)
+        if (await server._context.Postmaster.EndLeftoversAsync() is > 0 and var left)
         {
             PgLog.LeftoversEnded(log, left);
         }
 
-        await server._knowledge.LoadAsync().ConfigureAwait(false);
-        await server._observer.LookAsync().ConfigureAwait(false);
+        await server._knowledge.LoadAsync();
+        await server._observer.LookAsync();
         return server;
     }
 
     /// <summary>
-    /// New configuration, local or dynamic. The next start or <see cref="ApplyAsync"/> uses it; nothing else happens.
+    /// Stores a new local or dynamic configuration. It takes effect at the next start or <see cref="ApplyAsync"/>.
     /// </summary>
-    /// <param name="options">
-    /// Settings of the section and credentials are taken over. Names, addresses and paths stay those of the start.
-    /// </param>
+    /// <param name="options">The reloaded options. Names, addresses and paths keep their values from startup.</param>
     public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
         _context.Configure(options, dynamicConfig);
 
@@ -181,10 +195,10 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop) =>
         JobAsync(async () =>
         {
-            var issued = await _commands.PromoteAsync(next, notAfter, stop).ConfigureAwait(false);
+            var issued = await _commands.PromoteAsync(next, notAfter, stop);
             if (issued.Done)
             {
-                await _waits.ForPromotionAsync().ConfigureAwait(false);
+                await _waits.ForPromotionAsync();
             }
 
             return issued;
@@ -195,25 +209,19 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) =>
         JobAsync(async () =>
-            await _replica
-                .CloneAsync(
-                    plan.Source is { } source
-                        ? plan with
-                        {
-                            Source = await _remote.FindAsync(source, stop).ConfigureAwait(false),
-                        }
-                        : plan,
-                    stop
-                )
-                .ConfigureAwait(false)
-        );
+        {
+            var resolved = plan.Source is { } source
+                ? plan with
+                {
+                    Source = await _remote.FindAsync(source, stop),
+                }
+                : plan;
+            return await _replica.CloneAsync(resolved, stop);
+        });
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) =>
         Task.Run(
-            async () =>
-                await _divergence
-                    .CompareAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop)
-                    .ConfigureAwait(false),
+            async () => await _divergence.CompareAsync(await _remote.FindAsync(leader, stop), stop),
             CancellationToken.None
         );
 
@@ -227,11 +235,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         SeenJobAsync(() => _rewind.PrepareAsync(stop));
 
     public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop) =>
-        SeenJobAsync(async () =>
-            await _rewind
-                .RunAsync(await _remote.FindAsync(leader, stop).ConfigureAwait(false), stop)
-                .ConfigureAwait(false)
-        );
+        SeenJobAsync(async () => await _rewind.RunAsync(await _remote.FindAsync(leader, stop), stop));
 
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken stop) =>
         SeenJobAsync(() => _removal.DiscardAsync(reason));
@@ -293,8 +297,8 @@ public sealed class LocalPostgresServer : IPostgresServer
     }
 
     /// <summary>
-    /// A job that changes the data directory. It ends only when the directory was looked at again. Otherwise the next decision would use the old
-    /// state, and a rewind that has just succeeded would count as interrupted.
+    /// Runs a job that changes the data directory, and completes only after the directory has been read again.
+    /// Otherwise the next decision would use a stale reading, and a successful rewind would appear to be interrupted.
     /// </summary>
     private async Task<T> SeenJobAsync<T>(Func<Task<T>> job)
     {
@@ -303,9 +307,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         return result;
     }
 
-    /// <summary>
-    /// Runs a job on another thread, and makes sure that the next reading shows its result.
-    /// </summary>
+    /// <summary>Runs a job on the thread pool, then requests a new reading.</summary>
     private async Task<T> JobAsync<T>(Func<Task<T>> job)
     {
         try

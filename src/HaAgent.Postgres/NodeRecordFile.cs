@@ -26,8 +26,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 
     private NodeRecordFile(PostgresOptions options, TimeProvider clock)
     {
-        _file = new(options, "record");
-        _disk = new(clock);
+        _file = new NeighbourFile(options, "record");
+        _disk = new DiskThread(clock);
         _clock = clock;
     }
 
@@ -100,7 +100,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             throw new FormatException(problem);
         }
 
-        return new()
+        return new NodeRecord
         {
             SystemIdentifier = Text(root.GetProperty("system_identifier")),
             CopyId = Text(root.GetProperty("copy_id")),

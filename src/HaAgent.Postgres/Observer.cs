@@ -7,7 +7,8 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres;
 
 /// <summary>
-/// Looks at the server, and posts what it sees to the board: the data directory, the process, the probe query.
+/// Polls the data directory, the postmaster process and the probe query, and publishes the results to the
+/// <see cref="ReadingBoard"/>.
 /// </summary>
 internal sealed class Observer : IAsyncDisposable
 {
@@ -24,14 +25,14 @@ internal sealed class Observer : IAsyncDisposable
     private volatile PostmasterPidFile? _pidFile;
     private Task _looking = Task.CompletedTask;
     private bool _lookAgain;
-    private Task<SqlReading> _answer = Task.FromResult<SqlReading>(new SqlReading.Unknown("not asked yet"));
+    private Task<SqlReading> _answer = Task.FromResult<SqlReading>(new SqlReading.Unknown("not probed yet"));
     private Task<SqlReading>? _nextAnswer;
     private volatile bool _disposed;
 
     public Observer(ServerContext context)
     {
         _context = context;
-        _reader = new(context.Options, context.Marker, context.RewindMarker);
+        _reader = new DataDirectoryReader(context.Options, context.Marker, context.RewindMarker);
         var logins = new LoginComplaint(
             detail => PgLog.LoginRefused(context.Log, UserName(context.Configuration.Local.Superuser), detail),
             context.Clock
@@ -40,26 +41,32 @@ internal sealed class Observer : IAsyncDisposable
             detail => PgLog.ReplicationRefused(context.Log, UserName(context.Configuration.Local.Replication), detail),
             context.Clock
         );
-        var timelines = new ReplicaTimeline(new(context.Connections, context.Clock), replication, context.Clock); // shared, so that both agree
-        _heartbeat = new(context.Connections, logins, timelines, context.Clock);
-        _answers = new(context.Connections, logins, timelines, context.Clock);
+
+        // Both probes share one tracker, so that they report the same timeline.
+        var timelines = new ReplicaTimeline(
+            new ReplayTimeline(context.Connections, context.Clock),
+            replication,
+            context.Clock
+        );
+        _heartbeat = new PostgresProbe(context.Connections, logins, timelines, context.Clock);
+        _answers = new PostgresProbe(context.Connections, logins, timelines, context.Clock);
         context.Postmaster.Changed += OnProcessChanged;
-        context.Board.Post(before => before with { Process = context.Postmaster.Process }); // as far as anybody knows, it has just ended
+
+        // The history is unknown, so the first reading assumes that the server has only just stopped.
+        context.Board.Post(before => before with { Process = context.Postmaster.Process });
     }
 
     private static string UserName(UserCredentials user) => user.Username ?? Environment.UserName;
 
-    /// <summary>
-    /// Starts a look unless one is under way. Then another one follows only if something has happened in the meantime.
-    /// </summary>
+    /// <summary>Starts a poll unless one is already running.</summary>
     public void LookSoon() => Begin(again: false);
 
-    /// <summary>Something was changed. A look that is under way may have missed it, so another one follows.</summary>
+    /// <summary>
+    /// Requests a poll after a change. If a poll is running, it may have missed the change, so another one follows.
+    /// </summary>
     public void LookAgain() => Begin(again: true);
 
-    /// <summary>
-    /// A look begun after the call, at the directory and the process, and at SQL when there is a server.
-    /// </summary>
+    /// <summary>Waits for a poll that starts after this call.</summary>
     public async Task LookAsync()
     {
         Task running;
@@ -72,7 +79,7 @@ internal sealed class Observer : IAsyncDisposable
         await Begin(again: false).ConfigureAwait(false);
     }
 
-    /// <summary>The latest reading with an SQL part measured after the call.</summary>
+    /// <summary>Returns the latest reading, with an SQL result that was measured after this call began.</summary>
     public async Task<PostgresReading> AnswerAsync(Instant notAfter, CancellationToken stop)
     {
         Task<SqlReading> reading;
@@ -87,12 +94,12 @@ internal sealed class Observer : IAsyncDisposable
             var left = notAfter - _context.Now;
             measured =
                 left <= TimeSpan.Zero
-                    ? new SqlReading.Unknown("there was no time left to ask")
+                    ? new SqlReading.Unknown("the deadline passed before the probe could start")
                     : await reading.WaitAsync(Waiting.Bounded(left), _context.Clock, stop).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            measured = new SqlReading.Unknown("no answer in time");
+            measured = new SqlReading.Unknown("the probe timed out");
         }
 
         return _context.Board.Latest with
@@ -129,18 +136,20 @@ internal sealed class Observer : IAsyncDisposable
         ServerProcess process = new ServerProcess.None();
         _context.Board.Post(before =>
         {
-            process = _context.Postmaster.Process; // read it here: of two threads that post, the last one must not post the older state
-            return process == before.Process
-                ? before
-                : before with
-                {
-                    Process = process,
-                    Directory = WithoutWalEnd(before.Directory),
-                    Sql =
-                        process is ServerProcess.Running
-                            ? new SqlReading.Unknown("not asked yet")
-                            : new SqlReading.Unknown("PostgreSQL is not running"),
-                };
+            // Read the state under the cache's lock, so that a concurrent update cannot publish an older state last.
+            process = _context.Postmaster.Process;
+            if (process == before.Process)
+            {
+                return before;
+            }
+
+            var reason = process is ServerProcess.Running ? "not probed yet" : "PostgreSQL is not running";
+            return before with
+            {
+                Process = process,
+                Directory = WithoutWalEnd(before.Directory),
+                Sql = new SqlReading.Unknown(reason),
+            };
         });
         if (process is ServerProcess.Running running)
         {
@@ -154,8 +163,8 @@ internal sealed class Observer : IAsyncDisposable
         Begin(again: true);
     }
 
-    /// <param name="again">When a look is under way, have another one follow it: it may have missed what just
-    /// happened.</param>
+    /// <summary>Starts a poll, or returns the running one.</summary>
+    /// <param name="again">Whether a running poll must be followed by another one.</param>
     private Task Begin(bool again)
     {
         lock (_gate)
@@ -185,13 +194,13 @@ internal sealed class Observer : IAsyncDisposable
         {
             try
             {
-                await LookOnceAsync().ConfigureAwait(false);
+                await LookOnceAsync();
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                // The last resort of the observer: a failed look must be visible, and must not be the last one.
+                // An unexpected error must be reported and must not stop later polls.
                 PgLog.LookFailed(_context.Log, e);
-                _context.Board.PostSql(new SqlReading.Unknown(e.Message), 0);
+                _context.Board.PostSql(new SqlReading.Unknown(e.Message), version: 0);
             }
 
             lock (_gate)
@@ -212,24 +221,23 @@ internal sealed class Observer : IAsyncDisposable
         var disk = LookAtDiskAsync();
         if (_context.Postmaster.Process is not ServerProcess.Running known || _pidFile?.Pid != known.Pid)
         {
-            await disk.ConfigureAwait(false); // it may find a server, and knows where it listens
+            // The disk poll may find a server, and reads the address on which it listens.
+            await disk;
         }
 
         if (_context.Postmaster.Process is ServerProcess.Running running)
         {
-            var (sql, version) = await _heartbeat
-                .AskAsync(_pidFile, running, _context.Now + HeartbeatWithin)
-                .ConfigureAwait(false);
+            var (sql, version) = await _heartbeat.AskAsync(_pidFile, running, _context.Now + HeartbeatWithin);
             _context.Board.PostSql(sql, version);
         }
-        else if (await _context.Binary.AskAsync(CancellationToken.None).ConfigureAwait(false) is { } binary)
+        else if (await _context.Binary.AskAsync(CancellationToken.None) is { } binary)
         {
             _context.Board.Post(before =>
                 before.IsRunning ? before : before with { ServerVersion = binary.Version.Number }
             );
         }
 
-        await disk.ConfigureAwait(false);
+        await disk;
     }
 
     private async Task LookAtDiskAsync()
@@ -239,17 +247,15 @@ internal sealed class Observer : IAsyncDisposable
             var process = _context.Postmaster.Process;
 
             // The pid file is read last, so that it shows a server that was started while the WAL was being read.
-            var (canonical, directory, pidFile) = await _context
-                .Disk.AskAsync(
-                    () =>
-                        (
-                            UnixFile.Canonical(_context.DataDirectory),
-                            ReadDirectory(process),
-                            PostmasterPidFile.TryRead(_context.DataDirectory)
-                        ),
-                    DiskAnswersWithin
-                )
-                .ConfigureAwait(false);
+            var (canonical, directory, pidFile) = await _context.Disk.AskAsync(
+                () =>
+                    (
+                        UnixFile.Canonical(_context.DataDirectory),
+                        ReadDirectory(process),
+                        PostmasterPidFile.TryRead(_context.DataDirectory)
+                    ),
+                DiskAnswersWithin
+            );
             if (canonical is not null)
             {
                 _context.Postmaster.AlsoKnownAs(canonical);
@@ -267,7 +273,7 @@ internal sealed class Observer : IAsyncDisposable
         catch (TimeoutException)
         {
             PostUnreadable(
-                $"the disk of {_context.DataDirectory} has not answered for {DiskAnswersWithin.TotalSeconds:0} s"
+                $"the disk of {_context.DataDirectory} has not responded for {DiskAnswersWithin.TotalSeconds:0} s"
             );
         }
         catch (IOException e)
@@ -303,13 +309,16 @@ internal sealed class Observer : IAsyncDisposable
 
     private async Task<SqlReading> MeasureAfterAsync(Task<SqlReading> previous)
     {
-        await Task.Yield(); // leave the lock, and the caller's thread, at once
-        await ((Task)previous).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // its caller knows of a failure
-        await Task.Delay(_pace.PauseAt(_context.Now), _context.Clock).ConfigureAwait(false);
+        // Leave the caller's lock and the event loop, and continue on the thread pool.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+
+        // A failure of the previous measurement is reported to its own caller.
+        await ((Task)previous).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(_pace.PauseAt(_context.Now), _context.Clock);
         lock (_gate)
         {
-            // The measurement has begun: a caller that comes now needs a later one.
-            _answer = _nextAnswer!; // this very task
+            // This measurement starts now, so later callers need a new one.
+            _answer = _nextAnswer!;
             _nextAnswer = null;
         }
 
@@ -319,9 +328,7 @@ internal sealed class Observer : IAsyncDisposable
         }
 
         _pace.Begin(_context.Now);
-        var (sql, version) = await _answers
-            .AskAsync(_pidFile, running, _context.Now + AnswerWithin)
-            .ConfigureAwait(false);
+        var (sql, version) = await _answers.AskAsync(_pidFile, running, _context.Now + AnswerWithin);
         _context.Board.PostSql(sql, version);
         return sql;
     }

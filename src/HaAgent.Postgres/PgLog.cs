@@ -16,7 +16,7 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4001, Level = LogLevel.Information, Message = "PostgreSQL is running (pid {Pid})")]
     public static partial void Running(ILogger logger, int pid);
 
-    [LoggerMessage(EventId = 4002, Level = LogLevel.Warning, Message = "PostgreSQL has ended")]
+    [LoggerMessage(EventId = 4002, Level = LogLevel.Warning, Message = "PostgreSQL has exited")]
     public static partial void Ended(ILogger logger);
 
     [LoggerMessage(EventId = 4003, Level = LogLevel.Warning, Message = "{Warning}")]
@@ -32,7 +32,7 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4005, Level = LogLevel.Error, Message = "PostgreSQL did not start: {Detail}")]
     public static partial void StartFailed(ILogger logger, string detail);
 
-    // 4006 told of a second start without what the first had refused.
+    // Event id 4006 is retired.
     [LoggerMessage(EventId = 4007, Level = LogLevel.Information, Message = "Reloading the configuration of PostgreSQL")]
     public static partial void Reloading(ILogger logger);
 
@@ -45,13 +45,13 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4010, Level = LogLevel.Warning, Message = "Killing all processes of {DataDirectory}")]
     public static partial void Killing(ILogger logger, string dataDirectory);
 
-    [LoggerMessage(EventId = 4011, Level = LogLevel.Error, Message = "Looking at PostgreSQL failed unexpectedly")]
+    [LoggerMessage(EventId = 4011, Level = LogLevel.Error, Message = "Polling PostgreSQL failed unexpectedly")]
     public static partial void LookFailed(ILogger logger, Exception exception);
 
     [LoggerMessage(
         EventId = 4012,
         Level = LogLevel.Warning,
-        Message = "Parameter {Parameter} stays at {Value}: the primary had it that high. A restart will be needed"
+        Message = "Parameter {Parameter} stays at {Value}, because the primary had that value. A restart will be needed"
     )]
     public static partial void ParameterRaised(ILogger logger, string parameter, string value);
 
@@ -68,127 +68,127 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4031,
         Level = LogLevel.Warning,
-        Message = "Left {Folder} alone, to which {Link} points: the server in {DataDirectory} uses it too"
+        Message = "Skipped {Directory}, the target of {Link}: the server in {DataDirectory} also uses it"
     )]
-    public static partial void LeftToAnother(ILogger logger, string folder, string link, string dataDirectory);
+    public static partial void LeftToAnother(ILogger logger, string directory, string link, string dataDirectory);
 
     [LoggerMessage(
         EventId = 4020,
         Level = LogLevel.Warning,
-        Message = "Ended {Count} PostgreSQL processes that had outlived their postmaster: it died while no agent watched"
+        Message = "Killed {Count} PostgreSQL processes whose postmaster died while no agent was running"
     )]
     public static partial void LeftoversEnded(ILogger logger, int count);
 
     [LoggerMessage(
         EventId = 4015,
         Level = LogLevel.Warning,
-        Message = "Ended {Tool}: an agent that is no more had left it at work on the data directory"
+        Message = "Killed {Tool}, which a previous agent left running on the data directory"
     )]
     public static partial void OrphanEnded(ILogger logger, string tool);
 
-    // Patroni's words, because its tools look for them.
+    // The message is Patroni's, because existing tools search for it.
     [LoggerMessage(EventId = 4032, Level = LogLevel.Information, Message = "replica has been created using {Method}")]
     public static partial void ReplicaCreated(ILogger logger, string method);
 
     [LoggerMessage(
         EventId = 4033,
         Level = LogLevel.Error,
-        Message = "Error creating replica using method {Method}: {Problem}. The next of postgresql.create_replica_methods is tried: {Next}"
+        Message = "Error creating replica using method {Method}: {Problem}. Trying the next of postgresql.create_replica_methods: {Next}"
     )]
     public static partial void MethodFailed(ILogger logger, string method, string problem, string next);
 
     [LoggerMessage(
         EventId = 4034,
         Level = LogLevel.Warning,
-        Message = "{Setting}: the program ended and left {Process} at work on the data directory. That was ended too, because it could destroy the copy"
+        Message = "{Setting}: the command exited but left {Process} running. That process was killed, because it could corrupt the data directory"
     )]
     public static partial void LeftAtWork(ILogger logger, string setting, string process);
 
     [LoggerMessage(
         EventId = 4035,
         Level = LogLevel.Warning,
-        Message = "The files in {DataDirectory} stay for postgresql.{Method}, which has keep_data. Without global/pg_control no server can be started from them"
+        Message = "Keeping the files in {DataDirectory} for postgresql.{Method}, which has keep_data. global/pg_control was removed, so no server can start from them"
     )]
     public static partial void Kept(ILogger logger, string dataDirectory, string method);
 
     [LoggerMessage(
         EventId = 4038,
         Level = LogLevel.Information,
-        Message = "The copy goes on: {Megabytes} MB are in {DataDirectory}"
+        Message = "Replica creation in progress: {Megabytes} MB are in {DataDirectory}"
     )]
     public static partial void Copied(ILogger logger, long megabytes, string dataDirectory);
 
     [LoggerMessage(
         EventId = 4040,
         Level = LogLevel.Warning,
-        Message = "The copy into {DataDirectory} has done nothing for {Minutes} minutes. It may wait for a checkpoint of its source. "
-            + "It is ended after {Limit} minutes; haagentctl reinit --force begins it again now"
+        Message = "Copying into {DataDirectory} has made no progress for {Minutes} minutes. It may be waiting for a checkpoint on the source. "
+            + "It will be aborted after {Limit} minutes; run haagentctl reinit --force to restart it now"
     )]
     public static partial void CopyStandsStill(ILogger logger, string dataDirectory, int minutes, int limit);
 
     [LoggerMessage(
         EventId = 4036,
         Level = LogLevel.Information,
-        Message = "PostgreSQL recovers what was restored into {DataDirectory}. Nobody can connect before it has reached the recovery target"
+        Message = "Recovering the backup restored into {DataDirectory}. Clients cannot connect until the recovery target is reached"
     )]
     public static partial void RecoveryBegins(ILogger logger, string dataDirectory);
 
     [LoggerMessage(
         EventId = 4039,
         Level = LogLevel.Information,
-        Message = "The recovery has reached its target, and PostgreSQL was stopped for it. It is started again as the primary"
+        Message = "The recovery has reached its target, and PostgreSQL was stopped. It will be restarted as the primary"
     )]
     public static partial void RecoveryEnded(ILogger logger);
 
     [LoggerMessage(
         EventId = 4037,
         Level = LogLevel.Information,
-        Message = "The recovery goes on. Its last restartpoint is at {Position}"
+        Message = "Recovery in progress: the last restartpoint is at {Position}"
     )]
     public static partial void RecoveryGoesOn(ILogger logger, string position);
 
     [LoggerMessage(
         EventId = 4016,
         Level = LogLevel.Error,
-        Message = "postgresql.authentication.superuser.username = '{User}': PostgreSQL does not let this user in ({Detail}), so "
-            + "the server's role and position are not known: this node is not promoted, and a leader lock that it holds stays "
-            + "with it. Correct postgresql.authentication.superuser and reload, or correct the user's password or pg_hba.conf"
+        Message = "postgresql.authentication.superuser.username = '{User}': PostgreSQL rejected the login ({Detail}). "
+            + "The server's role and WAL position are unknown, so this node will not be promoted, and keeps the leader lock if it holds it. "
+            + "Correct postgresql.authentication.superuser and reload, or correct the user's password or pg_hba.conf"
     )]
     public static partial void LoginRefused(ILogger logger, string user, string detail);
 
     [LoggerMessage(
         EventId = 4017,
         Level = LogLevel.Warning,
-        Message = "postgresql.authentication.replication.username = '{User}': PostgreSQL does not let this user open a replication connection "
-            + "from its own host ({Detail}). Without one the timeline of a replica that nobody feeds may be told too low, and it be passed over in "
-            + "a failover: allow the database 'replication' from this host in pg_hba.conf"
+        Message = "postgresql.authentication.replication.username = '{User}': PostgreSQL rejected a local replication connection ({Detail}). "
+            + "A replica that is not streaming may then report too low a timeline and be skipped in a failover. "
+            + "Allow the database 'replication' from this host in pg_hba.conf"
     )]
     public static partial void ReplicationRefused(ILogger logger, string user, string detail);
 
     [LoggerMessage(
         EventId = 4210,
         Level = LogLevel.Information,
-        Message = "The promotion begins timeline {Next}: {Passed} numbers before it are passed over, because other servers of this cluster have used them. "
-            + "To restore a backup from before this, set recovery_target_timeline = '{Next}': PostgreSQL does not find it by itself across a gap"
+        Message = "Promoting to timeline {Next}: {Skipped} timeline IDs are skipped, because other servers of this cluster have used them. "
+            + "To restore an earlier backup, set recovery_target_timeline = '{Next}': PostgreSQL does not find a timeline after a gap by itself"
     )]
-    public static partial void TimelinesPassedOver(ILogger logger, Timeline next, int passed);
+    public static partial void TimelinesPassedOver(ILogger logger, Timeline next, int skipped);
 
     [LoggerMessage(
         EventId = 4211,
         Level = LogLevel.Warning,
-        Message = "The key haagent/timelines in the store says that timelines up to {Next} are in use, and this server is on timeline {Current}. "
-            + "That is not believable, so PostgreSQL chooses the next number itself. Delete the key"
+        Message = "The DCS key haagent/timelines reports timelines up to {Next} as used, but this server is on timeline {Current}. "
+            + "The value is implausible, so PostgreSQL chooses the next timeline itself. Delete the key"
     )]
     public static partial void TimelineNotBelievable(ILogger logger, Timeline next, Timeline current);
 
     [LoggerMessage(
         EventId = 5300,
         Level = LogLevel.Warning,
-        Message = "PostgreSQL has halted replay: {Parameter} is {Value} here and {Needed} on the primary. It is restarted with the larger value"
+        Message = "PostgreSQL has paused replay: {Parameter} is {Value} here and {Needed} on the primary. Restarting with the larger value"
     )]
     public static partial void ReplayHalted(ILogger logger, string parameter, string value, long needed);
 
-    // Patroni's words, because its tools look for them.
+    // This message and the next are Patroni's, because existing tools search for them.
     [LoggerMessage(
         EventId = 4200,
         Level = LogLevel.Information,
@@ -206,8 +206,8 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4201,
         Level = LogLevel.Error,
-        Message = "PostgreSQL did not start with what is configured ({Detail}), but did with the rules of pg_hba that it took last. If a line of "
-            + "postgresql.pg_hba is the cause, a warning names it"
+        Message = "PostgreSQL did not start with the configured settings ({Detail}), but started with the last accepted pg_hba.conf. If a line of "
+            + "postgresql.pg_hba is the cause, a separate warning identifies it"
     )]
     public static partial void StartedWithLastHba(ILogger logger, string detail);
 
@@ -218,7 +218,7 @@ internal static partial class PgLog
     )]
     public static partial void NodeRecordUnreadable(ILogger logger, string path, string detail);
 
-    // Patroni's words too, also at the end of the next one.
+    // This message and the end of the next one are Patroni's.
     [LoggerMessage(
         EventId = 4203,
         Level = LogLevel.Information,
@@ -236,8 +236,8 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4250,
         Level = LogLevel.Warning,
-        Message = "PostgreSQL cannot stop, because a replica takes nothing any more: the connection to it is ended ({WalSender}). The replica will connect "
-            + "again by itself; look at its host if it does not"
+        Message = "PostgreSQL cannot stop, because a replica has stopped reading WAL. Terminating its connection ({WalSender}). The replica should "
+            + "reconnect by itself; check its host if it does not"
     )]
     public static partial void WalSenderHangs(ILogger logger, string walSender);
 }

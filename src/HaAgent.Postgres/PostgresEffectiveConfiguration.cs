@@ -7,11 +7,12 @@ using HaAgent.Postgres.Config;
 namespace HaAgent.Postgres;
 
 /// <summary>
-/// The configuration that PostgreSQL must get: the local one overrides the dynamic one, which overrides the defaults. Immutable.
+/// The immutable result of merging the PostgreSQL settings: the local configuration overrides the dynamic
+/// configuration, which overrides the defaults.
 /// </summary>
 /// <remarks>
-/// Spec, configuration 1.3, 1.4, 9 and 15. A mistake in the dynamic part never throws: it is one of
-/// <see cref="Warnings"/>.
+/// Invalid dynamic settings never cause an exception. They are reported in <see cref="Warnings"/>. See
+/// docs/postgresql-parameters.md.
 /// </remarks>
 public sealed class PostgresEffectiveConfiguration
 {
@@ -99,7 +100,7 @@ public sealed class PostgresEffectiveConfiguration
         ];
         ReplicaMethods = ReplicaMethod.Read(
             merged,
-            mistake => warnings.Add($"{mistake.Message} This method is left out"),
+            mistake => warnings.Add($"{mistake.Message} This method is skipped"),
             standbyCluster
         );
         Warnings = [.. warnings];
@@ -111,25 +112,35 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>The local part: addresses, paths and credentials.</summary>
     internal PostgresOptions Local { get; }
 
-    /// <summary>Settings that were refused, and the reasons: for the log, once per change.</summary>
+    /// <summary>One message for each ignored setting. They are logged once per configuration change.</summary>
     public ImmutableArray<string> Warnings { get; }
 
-    /// <summary>Parameters that the agent sets for the whole cluster, by name in ordinal order.</summary>
+    /// <summary>The parameters that must be equal on all members, sorted by name.</summary>
     public ImmutableSortedDictionary<string, string> Controlled { get; }
 
-    /// <summary><c>postgresql.recovery_conf</c>, or the recovery settings found among the parameters. What <c>standby_cluster</c> says of the archive comes first.</summary>
+    /// <summary>
+    /// <c>postgresql.recovery_conf</c>, or the recovery settings found among the parameters. The archive commands of
+    /// <c>standby_cluster</c> take precedence.
+    /// </summary>
     public ImmutableSortedDictionary<string, string> RecoveryConf { get; }
 
-    /// <summary><c>standby_cluster.recovery_min_apply_delay</c>: for the server that follows the remote primary, and for no other. Null: not set.</summary>
+    /// <summary>
+    /// <c>standby_cluster.recovery_min_apply_delay</c>, or null if it is not set. It applies only to the standby
+    /// leader.
+    /// </summary>
     internal string? StandbyApplyDelay { get; }
 
-    /// <summary>The cluster has a synchronous mode: then <c>synchronous_standby_names</c> is the agent's to set.</summary>
+    /// <summary>
+    /// Whether <c>synchronous_mode</c> is on, in which case the agent controls <c>synchronous_standby_names</c>.
+    /// </summary>
     internal bool IsSynchronous { get; }
 
-    /// <summary>The cluster has logical slots at all times: then replicas tell their upstream which rows they need.</summary>
+    /// <summary>
+    /// Whether permanent logical slots are configured, in which case replicas need <c>hot_standby_feedback</c>.
+    /// </summary>
     internal bool HasLogicalSlots { get; }
 
-    /// <summary>How a replica is made, in the order in which the methods are tried; never empty.</summary>
+    /// <summary>The replica creation methods, in the order in which they are tried. Never empty.</summary>
     public ImmutableArray<ReplicaMethod> ReplicaMethods { get; }
 
     public ImmutableArray<string> BaseBackupArguments { get; }
@@ -142,7 +153,7 @@ public sealed class PostgresEffectiveConfiguration
 
     public string ConfigBaseName => Text("config_base_name") ?? "postgresql";
 
-    /// <summary>Included in place of the base file; null: none.</summary>
+    /// <summary>The file to include instead of the base file, or null.</summary>
     public string? CustomConf => Text("custom_conf");
 
     public string? KrbServiceName => Text("krbsrvname");
@@ -151,7 +162,7 @@ public sealed class PostgresEffectiveConfiguration
 
     public bool UseUnixSocketForReplication => Flag("use_unix_socket_repl");
 
-    /// <summary>Replication slots for members; from the dynamic configuration only.</summary>
+    /// <summary>Whether members use replication slots. Only the dynamic configuration can set this.</summary>
     public bool UseSlots => ValueParsers.Bool(_merged["use_slots"]) ?? true;
 
     public bool UsePgRewind => Flag("use_pg_rewind");
@@ -161,10 +172,10 @@ public sealed class PostgresEffectiveConfiguration
             ? TimeSpan.FromSeconds(seconds)
             : TimeSpan.FromSeconds(60);
 
-    /// <summary>How others reach this server, as the member key publishes it.</summary>
+    /// <summary>The <c>conn_url</c> that is published in the member key.</summary>
     public string ConnUrl => Url(Local.ConnectAddress);
 
-    /// <summary>Null when no proxy is configured.</summary>
+    /// <summary>The <c>proxy_url</c> that is published in the member key, or null if no proxy is configured.</summary>
     public string? ProxyUrl => Local.ProxyAddress is { } proxy ? Url(proxy) : null;
 
     public static PostgresEffectiveConfiguration Build(PostgresOptions local, JsonObject dynamicConfig)
@@ -180,10 +191,10 @@ public sealed class PostgresEffectiveConfiguration
         );
     }
 
-    /// <summary>
-    /// All parameters of the main part of <c>postgresql.conf</c> for a role, controlled ones included.
-    /// </summary>
-    /// <param name="leadsStandbyCluster">It is a standby that follows the primary of another cluster.</param>
+    /// <summary>Returns all parameters of <c>postgresql.conf</c> for a role, except the recovery settings.</summary>
+    /// <param name="leadsStandbyCluster">
+    /// Whether the server is a standby that follows the primary of another cluster.
+    /// </param>
     public ImmutableSortedDictionary<string, string> Parameters(bool isPrimary, bool leadsStandbyCluster = false)
     {
         var result = _parameters;
@@ -211,7 +222,7 @@ public sealed class PostgresEffectiveConfiguration
             : result;
     }
 
-    /// <summary>The whole content of <c>pg_hba.conf</c>; null: leave the file alone.</summary>
+    /// <summary>Returns all lines of <c>pg_hba.conf</c>, or null if the agent does not manage the file.</summary>
     public List<string>? HbaLines(bool isPrimary, bool leadsStandbyCluster = false) =>
         Lines("pg_hba", Suffix(isPrimary, leadsStandbyCluster));
 
@@ -219,8 +230,8 @@ public sealed class PostgresEffectiveConfiguration
         Lines("pg_ident", Suffix(isPrimary, leadsStandbyCluster));
 
     /// <summary>
-    /// The program of this name: under <c>bin_dir</c>, else found along <c>$PATH</c>; the bare name when it is not
-    /// there.
+    /// Returns the path of a PostgreSQL executable: in <c>bin_dir</c> if that is set, otherwise on <c>$PATH</c>.
+    /// Returns the bare name if it is not found on <c>$PATH</c>.
     /// </summary>
     public string Tool(string name)
     {
@@ -273,7 +284,9 @@ public sealed class PostgresEffectiveConfiguration
         );
     }
 
-    /// <summary>The configured parameters over the defaults, below those that the agent alone may set.</summary>
+    /// <summary>
+    /// Applies the configured parameters to the defaults, then adds the parameters that only the agent may set.
+    /// </summary>
     private SortedDictionary<string, string> ReadParameters(JsonNode? configured, List<string> warnings)
     {
         var parameters = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -287,7 +300,7 @@ public sealed class PostgresEffectiveConfiguration
         {
             if (ControlledParameters.SettingInPlaceOf(name) is { } setting)
             {
-                warnings.Add($"postgresql.parameters.{name} = '{value}' has no effect: {setting} says where that is");
+                warnings.Add($"postgresql.parameters.{name} = '{value}' has no effect: {setting} sets that path");
             }
             else if (name.Equals("wal_keep_segments", StringComparison.OrdinalIgnoreCase))
             {
@@ -310,7 +323,10 @@ public sealed class PostgresEffectiveConfiguration
         return parameters;
     }
 
-    /// <summary>Recovery settings among the parameters replace the map that is meant for them.</summary>
+    /// <summary>
+    /// Removes the recovery settings from <paramref name="parameters"/>. If there are any, they replace
+    /// <c>recovery_conf</c> entirely.
+    /// </summary>
     private static ImmutableSortedDictionary<string, string> MoveRecoveryParameters(
         SortedDictionary<string, string> parameters,
         IReadOnlyDictionary<string, string> recoveryConf
@@ -327,7 +343,9 @@ public sealed class PostgresEffectiveConfiguration
         ).ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
     }
 
-    /// <summary>Parameters as PostgreSQL reads them, by name.</summary>
+    /// <summary>
+    /// Converts a JSON object to parameter values in <c>postgresql.conf</c> format, keyed by case-insensitive name.
+    /// </summary>
     internal static SortedDictionary<string, string> ReadMap(JsonNode? node)
     {
         var map = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -342,16 +360,27 @@ public sealed class PostgresEffectiveConfiguration
         return map;
     }
 
-    private static string? BaseBackupObjection(string name, string? value) =>
-        ForbiddenBaseBackup.Contains(name) ? "is set by the agent itself"
-        : name == "compress" && value?.StartsWith("server", StringComparison.Ordinal) != true
-            ? "may only ask for compression on the server (server-gzip, server-lz4, server-zstd)"
-        : null;
+    private static string? BaseBackupObjection(string name, string? value)
+    {
+        if (ForbiddenBaseBackup.Contains(name))
+        {
+            return "is set by the agent itself";
+        }
 
-    private static string Suffix(bool isPrimary, bool leadsStandbyCluster) =>
-        isPrimary ? "primary"
-        : leadsStandbyCluster ? "standby_leader"
-        : "replica";
+        return name == "compress" && value?.StartsWith("server", StringComparison.Ordinal) != true
+            ? "supports only server-side compression (server-gzip, server-lz4, server-zstd)"
+            : null;
+    }
+
+    private static string Suffix(bool isPrimary, bool leadsStandbyCluster)
+    {
+        if (isPrimary)
+        {
+            return "primary";
+        }
+
+        return leadsStandbyCluster ? "standby_leader" : "replica";
+    }
 
     private List<string>? Lines(string key, string role) =>
         ConfigLines.Read(_merged[$"{key}_{role}"]) ?? ConfigLines.Read(_merged[key]);

@@ -7,8 +7,7 @@ using HaAgent.Postgres.DivergedWal;
 namespace HaAgent.Postgres;
 
 /// <summary>
-/// What the local configuration says of PostgreSQL: the sections <c>postgresql</c> and <c>bootstrap</c>. Checked, and
-/// never changed.
+/// The validated, immutable content of the <c>postgresql</c> and <c>bootstrap</c> sections of the local configuration.
 /// </summary>
 public sealed class PostgresOptions
 {
@@ -24,7 +23,9 @@ public sealed class PostgresOptions
 
     public required string Scope { get; init; }
 
-    /// <summary>The member's name: <c>application_name</c> of its replication and source of its slot's name.</summary>
+    /// <summary>
+    /// The member name. It is the replica's <c>application_name</c>, and its slot name is derived from it.
+    /// </summary>
     public required string Name { get; init; }
 
     /// <summary><c>listen_addresses</c>: hosts separated by commas.</summary>
@@ -32,12 +33,12 @@ public sealed class PostgresOptions
 
     public required int Port { get; init; }
 
-    /// <summary>Published for others to connect to; IPv6 without brackets.</summary>
+    /// <summary>The address that is published for other members and clients. An IPv6 host has no brackets.</summary>
     public required (string Host, int Port) ConnectAddress { get; init; }
 
     public (string Host, int Port)? ProxyAddress { get; init; }
 
-    /// <summary>Absolute, without a slash at the end.</summary>
+    /// <summary>An absolute path without a trailing slash.</summary>
     public required string DataDirectory { get; init; }
 
     public required string ConfigDirectory { get; init; }
@@ -48,27 +49,30 @@ public sealed class PostgresOptions
 
     public required UserCredentials Replication { get; init; }
 
-    /// <summary>The superuser unless configured.</summary>
+    /// <summary>The user for <c>pg_rewind</c>. Defaults to the superuser.</summary>
     public required UserCredentials Rewind { get; init; }
 
-    /// <summary>Arguments of initdb, without data directory and user.</summary>
+    /// <summary>The arguments of initdb, without the data directory and the user name.</summary>
     public ImmutableArray<string> InitDbArguments { get; init; } = [];
 
-    /// <summary>What makes the data directory of a new cluster in place of initdb; null: nothing.</summary>
+    /// <summary>The custom method that creates a new cluster, or null to use initdb.</summary>
     public BootstrapMethod? BootstrapMethod { get; init; }
 
-    /// <summary>Command and its words; empty: none.</summary>
+    /// <summary>The <c>post_bootstrap</c> command and its arguments. Empty if there is none.</summary>
     public ImmutableArray<string> PostBootstrap { get; init; } = [];
 
-    /// <summary>Lines to append to the file that initdb made; only without <c>postgresql.pg_hba</c>.</summary>
+    /// <summary>
+    /// Lines to append to the <c>pg_hba.conf</c> created by initdb. Ignored if <c>postgresql.pg_hba</c> is set.
+    /// </summary>
     public ImmutableArray<string> BootstrapHba { get; init; } = [];
 
     /// <summary>
-    /// A folder for files that must survive the agent but not a reboot; null: next to the data directory.
+    /// The directory for files that must survive an agent restart but not a reboot. If null, they are kept next to the
+    /// data directory.
     /// </summary>
     public string? RunDirectory { get; init; }
 
-    /// <summary>Output of the postmaster until its own logging takes over.</summary>
+    /// <summary>The file that receives the postmaster's output until its own logging takes over.</summary>
     public string PostmasterLog =>
         RunDirectory is { } run && !CanHoldNeighbours
             ? Path.Combine(run, "haagent-postmaster.log")
@@ -80,17 +84,20 @@ public sealed class PostgresOptions
     /// <summary>The <c>postgresql</c> section as written.</summary>
     internal JsonObject Section { get; }
 
-    /// <summary>For <c>unix_socket_directories</c>, if the data directory was to hold the socket. Only the first caller asks the disk.</summary>
+    /// <summary>
+    /// Replaces a socket directory that is inside the data directory. The first access performs blocking I/O.
+    /// </summary>
     internal string SocketsBeside => _socketsBeside.Value;
 
     /// <summary>
-    /// Files can be created in the folder above the data directory. This is false for a mount point directly below a folder of root. If the
-    /// folder is missing, it will be created, and then files can be created in it.
+    /// Whether files can be created next to the data directory. False if, for example, the data directory is a mount
+    /// point in a directory owned by root. A missing parent counts as writable if it can be created.
     /// </summary>
     internal bool CanHoldNeighbours =>
         UnixFile.IsWritable(UnixFile.NearestFolder(Path.GetDirectoryName(DataDirectory)!));
 
-    /// <param name="localConfiguration">The whole tree of the file and the environment.</param>
+    /// <summary>Reads and validates the options.</summary>
+    /// <param name="localConfiguration">The complete local configuration, from the file and the environment.</param>
     /// <exception cref="ConfigurationException">A setting is missing, malformed or not supported.</exception>
     public static PostgresOptions Read(
         JsonObject localConfiguration,
@@ -104,7 +111,7 @@ public sealed class PostgresOptions
         {
             throw new ConfigurationException(
                 "postgresql",
-                null,
+                value: null,
                 "is missing. Describe the local PostgreSQL server there."
             );
         }
@@ -116,12 +123,12 @@ public sealed class PostgresOptions
         var dataDirectory = ReadPath(section, "data_dir")
             ?? throw new ConfigurationException(
                 "postgresql.data_dir",
-                null,
+                value: null,
                 "is missing. Give the directory of the database cluster."
             );
         var bootstrap = localConfiguration["bootstrap"] as JsonObject;
         _ = ReplicaMethod.Read(section, mistake => throw mistake);
-        return new(section)
+        return new PostgresOptions(section)
         {
             Scope = scope,
             Name = name,
@@ -146,10 +153,10 @@ public sealed class PostgresOptions
         };
     }
 
-    /// <summary>What a reload takes over: the section's settings and the credentials.</summary>
+    /// <summary>Returns a copy with the reloadable settings and credentials of <paramref name="reloaded"/>.</summary>
     /// <remarks>
-    /// Names, addresses and paths do not change, because the running server, its member record and its lock depend on them. Settings that are
-    /// only for a new cluster do not change either.
+    /// Names, addresses and paths are kept, because the running server, its member key and its lock depend on them. The
+    /// bootstrap settings are kept too.
     /// </remarks>
     internal PostgresOptions With(PostgresOptions reloaded) =>
         new(reloaded.Section, _socketsBeside)
@@ -183,7 +190,7 @@ public sealed class PostgresOptions
         {
             throw new ConfigurationException(
                 Setting,
-                null,
+                value: null,
                 "is missing. Give host:port, for example 10.0.0.1:5432 or *:5432."
             );
         }
@@ -199,7 +206,7 @@ public sealed class PostgresOptions
         var hosts = (comma < 0 ? [] : text[..comma].Split(',', StringSplitOptions.TrimEntries)).Append(host).ToArray();
         if (hosts.Any(entry => entry.Length == 0 || entry.Any(c => char.IsWhiteSpace(c) || char.IsControl(c))))
         {
-            throw new ConfigurationException(Setting, text, "holds an empty host name or one with blanks.");
+            throw new ConfigurationException(Setting, text, "contains an empty host name or one with white space.");
         }
 
         if (hosts.Length > 1 && hosts.Contains("*"))
@@ -236,7 +243,7 @@ public sealed class PostgresOptions
             throw new ConfigurationException(
                 $"postgresql.{key}",
                 text,
-                "holds a line break or another control character, which PostgreSQL's own files cannot hold."
+                "contains a line break or another control character, which PostgreSQL's files cannot represent."
             );
         }
 
@@ -275,7 +282,7 @@ public sealed class PostgresOptions
             throw new ConfigurationException(
                 $"bootstrap.{key}",
                 "(a command)",
-                $"cannot be split into words: {e.Message}."
+                $"cannot be split into arguments: {e.Message}."
             );
         }
     }

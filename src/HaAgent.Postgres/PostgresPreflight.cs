@@ -9,16 +9,18 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Checks before the agent starts whether it can work here at all. Changes nothing.</summary>
+/// <summary>Checks at startup whether the agent can run PostgreSQL on this host. Changes nothing.</summary>
 public static class PostgresPreflight
 {
     private static readonly TimeSpan VersionWithin = TimeSpan.FromSeconds(10);
 
-    /// <summary>Programs without which the agent cannot do its work.</summary>
     private static readonly string[] Required = ["postgres", "initdb", "pg_controldata", "pg_basebackup"];
 
-    /// <summary>All mistakes found, each naming its setting, value and remedy; empty when there is none.</summary>
-    /// <param name="dynamicConfig">As far as known: it may name <c>bin_dir</c>.</param>
+    /// <summary>Runs all checks.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration known so far, which may set <c>bin_dir</c>.</param>
+    /// <returns>
+    /// One exception per problem, each naming the setting, its value and the remedy. Empty if there are no problems.
+    /// </returns>
     public static async Task<IReadOnlyList<ConfigurationException>> CheckAsync(
         PostgresOptions options,
         JsonObject dynamicConfig,
@@ -35,7 +37,7 @@ public static class PostgresPreflight
                     "The agent runs as root, which PostgreSQL refuses: run it as the user that owns the data directory, usually postgres."
                 )
             );
-            return problems; // root may do everything, so checks of permissions would mean nothing
+            return problems; // Permission checks are meaningless for root.
         }
 
         var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
@@ -44,8 +46,7 @@ public static class PostgresPreflight
         CheckPrograms(configuration, problems);
         if (problems.Count == 0)
         {
-            await CheckVersionAsync(options, configuration, new ProcessRunner(clock), problems, stop)
-                .ConfigureAwait(false);
+            await CheckVersionAsync(options, configuration, new ProcessRunner(clock), problems, stop);
         }
 
         CheckListen(options, problems);
@@ -63,14 +64,14 @@ public static class PostgresPreflight
         var path = options.DataDirectory;
         if (UnixFile.Stat(path) is not var (owner, mode))
         {
-            var above = UnixFile.NearestFolder(Path.GetDirectoryName(path)!); // absolute, so it has one
+            var above = UnixFile.NearestFolder(Path.GetDirectoryName(path)!);
             if (!UnixFile.IsWritable(above))
             {
                 problems.Add(
                     new(
                         Setting,
                         path,
-                        $"does not exist and cannot be created: {above} is not writable for this user. Create the data directory, empty, and give it to the user."
+                        $"does not exist and cannot be created: {above} is not writable for this user. Create an empty data directory owned by this user."
                     )
                 );
             }
@@ -171,7 +172,7 @@ public static class PostgresPreflight
                 new(
                     "postgresql.bin_dir",
                     directory,
-                    "does not exist. Give the directory of the PostgreSQL server programs."
+                    "does not exist. Give the directory of the PostgreSQL server executables."
                 )
             );
             return;
@@ -207,16 +208,14 @@ public static class PostgresPreflight
     )
     {
         var program = configuration.Tool("postgres");
-        var result = await runner
-            .RunAsync(new Command(program, ["--version"]), VersionWithin, stop)
-            .ConfigureAwait(false);
+        var result = await runner.RunAsync(new Command(program, ["--version"]), VersionWithin, stop);
         if (!PostgresVersion.TryParse(result.Output, out var version))
         {
             problems.Add(
                 new(
                     "postgresql.bin_dir",
                     configuration.BinDirectory,
-                    $"{program} --version does not tell a version: {result.Complaint}"
+                    $"{program} --version printed no version: {result.Complaint}"
                 )
             );
             return;
@@ -228,7 +227,7 @@ public static class PostgresPreflight
                 new(
                     "postgresql.bin_dir",
                     configuration.BinDirectory,
-                    $"holds PostgreSQL {version}; supported are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
+                    $"contains PostgreSQL {version}; the supported versions are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
                 )
             );
         }
@@ -236,10 +235,7 @@ public static class PostgresPreflight
         var versionFile = Path.Combine(options.DataDirectory, "PG_VERSION");
         if (
             UnixFile.IsReadable(versionFile)
-            && PostgresVersion.TryParse(
-                await File.ReadAllTextAsync(versionFile, stop).ConfigureAwait(false),
-                out var ofData
-            )
+            && PostgresVersion.TryParse(await File.ReadAllTextAsync(versionFile, stop), out var ofData)
             && ofData.Major != version.Major
         )
         {
@@ -247,13 +243,16 @@ public static class PostgresPreflight
                 new(
                     "postgresql.data_dir",
                     options.DataDirectory,
-                    $"holds a cluster of PostgreSQL {ofData.Major}, but the programs are those of {version.Major}. Correct postgresql.bin_dir, or upgrade."
+                    $"contains a cluster of PostgreSQL {ofData.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade."
                 )
             );
         }
     }
 
-    /// <summary>A port that another program uses. Our own server may use it, because it continues to run without an agent.</summary>
+    /// <summary>
+    /// Checks that the listen addresses can be bound. Skipped if the local server is running, because it keeps its port
+    /// while no agent runs.
+    /// </summary>
     private static void CheckListen(PostgresOptions options, List<ConfigurationException> problems)
     {
         var canonical = UnixFile.Canonical(options.DataDirectory) ?? options.DataDirectory;
@@ -264,10 +263,7 @@ public static class PostgresPreflight
 
         foreach (var host in options.ListenAddresses.Split(','))
         {
-            var address =
-                host is "*" ? IPAddress.Any
-                : IPAddress.TryParse(host, out var parsed) ? parsed
-                : null;
+            var address = ParseListenAddress(host);
             if (address is not null && Obstacle(address, options.Port) is { } obstacle)
             {
                 problems.Add(
@@ -281,13 +277,24 @@ public static class PostgresPreflight
         }
     }
 
+    private static IPAddress? ParseListenAddress(string host)
+    {
+        if (host is "*")
+        {
+            return IPAddress.Any;
+        }
+
+        return IPAddress.TryParse(host, out var parsed) ? parsed : null;
+    }
+
+    /// <summary>Returns why the address cannot be bound, or null if it can.</summary>
     private static string? Obstacle(IPAddress address, int port)
     {
         try
         {
             using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            // as PostgreSQL binds
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            // Use the same socket option as PostgreSQL.
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, optionValue: true);
             socket.Bind(new IPEndPoint(address, port));
             return null;
         }
@@ -295,7 +302,7 @@ public static class PostgresPreflight
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"Port {port} is already in use. Stop what listens there, or choose another port."
+                $"Port {port} is already in use. Stop the process that listens on it, or choose another port."
             );
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable)

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace HaAgent.Postgres;
 
 /// <summary>
-/// A PostgreSQL version as <c>server_version_num</c> writes it: 150018 is 15.18. Zero means "not known".
+/// A PostgreSQL version in the format of <c>server_version_num</c>: 150018 is 15.18. Zero means unknown.
 /// </summary>
 public readonly record struct PostgresVersion(int Number)
 {
@@ -82,43 +82,43 @@ public readonly record struct PostgresVersion(int Number)
     }
 }
 
-/// <summary>What differs between the supported versions, by the name of the ability rather than by number.</summary>
+/// <summary>The features that differ between the supported PostgreSQL versions.</summary>
 internal enum PostgresCapability
 {
     /// <summary><c>promote_trigger_file</c> is a parameter.</summary>
     PromoteTriggerFile,
 
-    /// <summary>Statistics are kept in files, in the folder that <c>stats_temp_directory</c> names.</summary>
+    /// <summary>Statistics are kept in files, in <c>stats_temp_directory</c>.</summary>
     StatisticsInFiles,
 
-    /// <summary>A changed <c>restore_command</c> is taken over by a reload.</summary>
+    /// <summary>A reload applies a changed <c>restore_command</c>.</summary>
     ReloadableRestoreCommand,
 
-    /// <summary>
-    /// A standby pauses replay when its hot-standby-sensitive parameters are too low, instead of ending.
-    /// </summary>
+    /// <summary>A standby whose hot standby limits are too low pauses replay instead of shutting down.</summary>
     PauseOnInsufficientParameters,
 
-    /// <summary>pg_rewind takes <c>--config-file</c>.</summary>
+    /// <summary>pg_rewind supports <c>--config-file</c>.</summary>
     RewindConfigFile,
 
-    /// <summary>pg_basebackup compresses on the server.</summary>
+    /// <summary>pg_basebackup supports server-side compression.</summary>
     ServerSideCompression,
 
-    /// <summary>libpq knows <c>sslcrldir</c>.</summary>
+    /// <summary>libpq supports <c>sslcrldir</c>.</summary>
     SslCrlDirectory,
 
-    /// <summary>libpq knows <c>sslnegotiation</c>.</summary>
+    /// <summary>libpq supports <c>sslnegotiation</c>.</summary>
     SslNegotiation,
 
-    /// <summary>Passwords are kept for SCRAM unless told otherwise; before, for md5.</summary>
+    /// <summary><c>password_encryption</c> defaults to <c>scram-sha-256</c> instead of <c>md5</c>.</summary>
     ScramByDefault,
 
     /// <summary><c>idle_session_timeout</c> is a parameter.</summary>
     IdleSessionTimeout,
 }
 
-/// <summary>All knowledge of versions: from which major version on, and before which.</summary>
+/// <summary>
+/// The major versions that have each capability. <c>From</c> is inclusive and <c>Until</c> is exclusive.
+/// </summary>
 internal static class CapabilityTable
 {
     private const int Open = int.MaxValue;
@@ -137,10 +137,7 @@ internal static class CapabilityTable
         (PostgresCapability.IdleSessionTimeout, 14, Open),
     ];
 
-    /// <summary>
-    /// <c>pg_control_version</c> of the supported versions, with the layout that <see cref="Control.PgControlFile"/>
-    /// reads.
-    /// </summary>
-    /// <remarks>13 to 16 share one number; 17 and 18 have their own. The fields read here have not moved since 11.</remarks>
+    /// <summary>Whether a <c>pg_control_version</c> belongs to a supported PostgreSQL version.</summary>
+    /// <remarks>Versions 13 to 16 share one number, and 17 and 18 each have their own.</remarks>
     public static bool KnowsControlFile(uint version) => version is 1300 or 1700 or 1800;
 }

@@ -20,7 +20,7 @@ internal sealed class PostmasterStart(
 {
     private static readonly TimeSpan ProbeAfterStart = TimeSpan.FromSeconds(2);
 
-    /// <summary>Without inotify the pid file is looked at this often; with it, as a safety net only.</summary>
+    /// <summary>How often the PID file is read. With inotify, polling is only a fallback.</summary>
     private static readonly TimeSpan PollBlind = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PollWatched = TimeSpan.FromMilliseconds(500);
 
@@ -37,10 +37,10 @@ internal sealed class PostmasterStart(
 
             if (context.Postmaster.Process is ServerProcess.Running)
             {
-                return await WaitUntilReadyAsync(until, () => "", stop).ConfigureAwait(false);
+                return await WaitUntilReadyAsync(until, () => "", stop);
             }
 
-            return await StartAsync(plan, notAfter, until, kills, stop).ConfigureAwait(false);
+            return await StartAsync(plan, notAfter, until, kills, stop);
         }
         catch (IOException e)
         {
@@ -64,73 +64,38 @@ internal sealed class PostmasterStart(
         CancellationToken stop
     )
     {
-        if (await context.Binary.AskAsync(stop).ConfigureAwait(false) is not { } binary)
+        if (await context.Binary.AskAsync(stop) is not { } binary)
         {
             return Failed(
-                $"{context.Configuration.Tool("postgres")} --version gave no version: is postgresql.bin_dir right?"
+                $"{context.Configuration.Tool("postgres")} --version printed no version: check postgresql.bin_dir"
             );
         }
 
-        if (context.RewindMarker.Exists)
+        if (ValidateDataDirectory() is { } problem)
         {
-            return Failed(
-                $"a rewind or a removal of {context.DataDirectory} was broken off ({context.RewindMarker.Location}): it needs a new copy"
-            );
-        }
-
-        foreach (var linked in LinkedFolder.Of(context.DataDirectory))
-        {
-            if (linked.OtherUser(context.DataDirectory) is { } other)
-            {
-                return Failed(
-                    $"{linked.Link} points to {linked.Folder}, which the server in {other} uses too: copied by hand, a data directory needs folders of its own"
-                );
-            }
-        }
-
-        if (context.Layout.Objection(context.Configuration) is { } objection)
-        {
-            return Failed(objection);
+            return Failed(problem);
         }
 
         var follow = WalSource.Of(plan.Follow);
-        var catalog = await knowledge.OfInstalledAsync(stop).ConfigureAwait(false);
-        var files = await planner.MakeAsync(binary, catalog, plan.AsPrimary, follow, stop).ConfigureAwait(false);
-        PgLog.Starting(
-            context.PostmasterLog,
-            binary.Version,
-            context.DataDirectory,
-            plan.AsPrimary ? "as primary" : "in recovery"
-        );
+        var catalog = await knowledge.OfInstalledAsync(stop);
+        var files = await BuildPlanAsync();
+        var role = plan.AsPrimary ? "as primary" : "in recovery";
+        PgLog.Starting(context.PostmasterLog, binary.Version, context.DataDirectory, role);
         var lies = UnixFile.Identity(context.DataDirectory);
         if (plan.Only.IsKnown && lies != plan.Only)
         {
             return Failed(
-                $"{context.DataDirectory} is not the directory that PostgreSQL ran from: it was mounted or copied there since"
+                $"{context.DataDirectory} is not the directory that PostgreSQL ran from: another one has been mounted or copied there"
             );
         }
 
-        if (!plan.AsPrimary)
-        {
-            context.CommitNames.Tell(SyncNames.Placeholder); // nobody commits there, but whoever does after a promotion has to wait
-        }
-        else if (plan.CommitNames is { } names)
-        {
-            context.CommitNames.Tell(names);
-            context.CommitNames.ResetAlterSystem(names, context.Warn);
-        }
-
-        var first = await LaunchAsync(files, notAfter, until, kills, stop).ConfigureAwait(false);
+        PrepareSyncStandbyNames(plan);
+        var first = await LaunchAsync(files, notAfter, until, kills, stop);
         var result = first;
-        while (
-            result.Outcome == StartOutcome.Failed
-            && await AmendAsync(files, () => planner.MakeAsync(binary, catalog, plan.AsPrimary, follow, stop))
-                .ConfigureAwait(false)
-                is { } amended
-        )
+        while (result.Outcome == StartOutcome.Failed && await AmendAsync(files, BuildPlanAsync) is { } amended)
         {
             files = amended;
-            result = await LaunchAsync(files, notAfter, until, kills, stop).ConfigureAwait(false);
+            result = await LaunchAsync(files, notAfter, until, kills, stop);
         }
 
         if (result.Outcome == StartOutcome.Running)
@@ -140,7 +105,7 @@ internal sealed class PostmasterStart(
                 PgLog.StartedWithLastHba(context.Log, first.Detail);
             }
 
-            await AfterReadyAsync(stop).ConfigureAwait(false);
+            await AfterReadyAsync(stop);
         }
         else if (result.Outcome == StartOutcome.Failed)
         {
@@ -148,19 +113,56 @@ internal sealed class PostmasterStart(
         }
 
         return result;
+
+        Task<FilePlan> BuildPlanAsync() => planner.MakeAsync(binary, catalog, plan.AsPrimary, follow, stop);
     }
 
-    /// <summary>The plan for another start after a failure that can be corrected; null: it cannot.</summary>
-    private async Task<FilePlan?> AmendAsync(FilePlan failed, Func<Task<FilePlan>> plan)
+    /// <summary>Returns why no server may be started from the data directory, or null.</summary>
+    private string? ValidateDataDirectory()
     {
-        // A server that refuses pg_hba.conf may write that to a log of its own. If the rules have not changed, the reason was another one.
+        if (context.RewindMarker.Exists)
+        {
+            return $"a rewind or a removal of {context.DataDirectory} was interrupted ({context.RewindMarker.Location}): the member must be reinitialized";
+        }
+
+        foreach (var linked in LinkedFolder.Of(context.DataDirectory))
+        {
+            if (linked.OtherUser(context.DataDirectory) is { } other)
+            {
+                return $"{linked.Link} points to {linked.Folder}, which the server in {other} also uses: "
+                    + "a manually copied data directory needs its own WAL and tablespace directories";
+            }
+        }
+
+        return context.Layout.Objection(context.Configuration);
+    }
+
+    private void PrepareSyncStandbyNames(StartPlan plan)
+    {
+        if (!plan.AsPrimary)
+        {
+            // A standby has no commits of its own, but the first commits after a promotion must wait.
+            context.CommitNames.Tell(SyncNames.Placeholder);
+        }
+        else if (plan.CommitNames is { } names)
+        {
+            context.CommitNames.Tell(names);
+            context.CommitNames.ResetAlterSystem(names, context.Warn);
+        }
+    }
+
+    /// <summary>Returns the plan for another attempt after a failed start, or null if a retry would not help.</summary>
+    private async Task<FilePlan?> AmendAsync(FilePlan failed, Func<Task<FilePlan>> buildPlan)
+    {
+        // The server may have reported an invalid pg_hba.conf only in its own log. If the rules have changed since the
+        // last successful start, retry with the old ones.
         if (!failed.KeepsHba && context.Copies.RestoreHba())
         {
             return failed with { KeepsHba = true };
         }
 
-        // A standby may have found higher limits of its primary in the WAL. Then the control file has them now.
-        var next = failed.IsPrimary ? failed : await plan().ConfigureAwait(false) with { KeepsHba = failed.KeepsHba };
+        // A standby may have found higher limits of its primary in the WAL. The control file then contains them.
+        var next = failed.IsPrimary ? failed : await buildPlan() with { KeepsHba = failed.KeepsHba };
         return next.Parameters.CommandLine().SequenceEqual(failed.Parameters.CommandLine()) ? null : next;
     }
 
@@ -205,25 +207,25 @@ internal sealed class PostmasterStart(
         stop.ThrowIfCancellationRequested();
         if (LastMoment.HasPassed(context.Clock, notAfter))
         {
-            return new(StartOutcome.TooLate, "the time to start had passed");
+            return new(StartOutcome.TooLate, "the deadline for the start had passed");
         }
 
         if (!Spawn(setsid, program, environment))
         {
-            return Failed($"the server ended at once: {log.Read()}");
+            return Failed($"the server exited immediately: {log.Read()}");
         }
 
         if (context.Postmaster.Kills != kills)
         {
-            // A fence began during this start, and may have looked for a server before there was one.
+            // Fencing began during this start, and may have searched for processes before the postmaster existed.
             context.Postmaster.Kill();
-            return new(StartOutcome.TooLate, "a fence crossed the start");
+            return new(StartOutcome.TooLate, "the node was fenced during the start");
         }
 
-        return await WaitUntilReadyAsync(until, log.Read, stop).ConfigureAwait(false);
+        return await WaitUntilReadyAsync(until, log.Read, stop);
     }
 
-    /// <returns>False if the postmaster exited before it could be held.</returns>
+    /// <returns>False if the postmaster exited before it could be tracked.</returns>
     private bool Spawn(string setsid, List<string> program, Dictionary<string, string> environment)
     {
         lock (context.SpawnGate)
@@ -234,7 +236,9 @@ internal sealed class PostmasterStart(
         }
     }
 
-    /// <summary>Uses only what the postmaster writes into its pid file, and its end. Sends it no request.</summary>
+    /// <summary>
+    /// Waits for the status in the PID file or for the postmaster's exit. Does not connect to the server.
+    /// </summary>
     private async Task<StartResult> WaitUntilReadyAsync(Instant until, Func<string> log, CancellationToken stop)
     {
         using var watch = FileWatch.TryCreate(context.DataDirectory, context.Events);
@@ -244,7 +248,7 @@ internal sealed class PostmasterStart(
             var exited = context.Postmaster.Exited;
             if (context.Postmaster.Process is not ServerProcess.Running running)
             {
-                return Failed($"the server ended while starting: {log()}");
+                return Failed($"the server exited during startup: {log()}");
             }
 
             if (
@@ -263,36 +267,32 @@ internal sealed class PostmasterStart(
             }
 
             var pause = watch is null ? PollBlind : PollWatched;
-            await Waiting
-                .AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited)
-                .ConfigureAwait(false);
+            await Waiting.AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited);
         }
     }
 
     /// <summary>
-    /// Brings <see cref="ReadingBoard.Latest"/> up to date, and keeps what only a running server can tell.
+    /// Refreshes <see cref="ReadingBoard.Latest"/>, caches the server's parameter catalog, and backs up the
+    /// configuration files that it accepted.
     /// </summary>
     private async Task AfterReadyAsync(CancellationToken stop)
     {
         context.Marker.NoteServed();
-        await observer.AnswerAsync(context.Now + ProbeAfterStart, stop).ConfigureAwait(false);
+        await observer.AnswerAsync(context.Now + ProbeAfterStart, stop);
         observer.LookSoon();
         try
         {
-            var session = await context.ConnectAsync(ProbeAfterStart, stop).ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
-            {
-                await knowledge.OfRunningAsync(session).ConfigureAwait(false);
-                await new ConfigurationReport(session, context).SaveTakenAsync().ConfigureAwait(false);
-            }
+            await using var session = await context.ConnectAsync(ProbeAfterStart, stop);
+            await knowledge.OfRunningAsync(session);
+            await new ConfigurationReport(session, context).SaveTakenAsync();
         }
         catch (NpgsqlException e)
         {
-            PgLog.StepFailed(context.Log, "asking the started server for its settings", SqlErrors.Describe(e));
+            PgLog.StepFailed(context.Log, "reading the settings of the started server", SqlErrors.Describe(e));
         }
         catch (TimeoutException e)
         {
-            PgLog.StepFailed(context.Log, "asking the started server for its settings", e.Message);
+            PgLog.StepFailed(context.Log, "reading the settings of the started server", e.Message);
         }
     }
 

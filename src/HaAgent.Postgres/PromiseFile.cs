@@ -6,14 +6,17 @@ using HaAgent.Postgres.Rejoin;
 
 namespace HaAgent.Postgres;
 
-/// <summary>The promise not to lead, in a file beside the data directory: it binds whoever starts a server from there.</summary>
+/// <summary>
+/// Stores the failsafe promise not to lead in a file next to the data directory, so that it also binds the next agent
+/// that starts this server.
+/// </summary>
 /// <remarks>
-/// One line: boot id, end of the promise by the clock of that boot, its length (both in ticks of 100 ns), name of the leader. After a reboot nothing
-/// tells how much of it is over, so all of it counts again.
+/// The file has one line: the boot ID, the promise's expiry on that boot's clock, its duration (both in ticks of 100
+/// ns), and the leader's name. After a reboot the elapsed time is unknown, so the full duration applies again.
 /// </remarks>
 public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : IPromiseFile
 {
-    /// <summary>Counted when the file cannot be read. It is longer than any usual <c>ttl</c>.</summary>
+    /// <summary>The duration assumed if the file cannot be read. It is longer than any usual <c>ttl</c>.</summary>
     private static readonly TimeSpan Unreadable = TimeSpan.FromMinutes(1);
 
     /// <summary>Longer than any valid <c>ttl</c>, and short enough for a timer.</summary>
@@ -37,8 +40,8 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
             var (until, length) = (new Instant(Number(parts[1])), TimeSpan.FromTicks(Number(parts[2])));
             var end = parts[0] == BootId() ? until : now + length;
             return end <= now + Longest && PrintableText.IsName(parts[3])
-                ? new(new(parts[3]), now, end)
-                : new(NodeName.Nobody, now, now + Unreadable);
+                ? new Promise(new NodeName(parts[3]), now, end)
+                : new Promise(NodeName.Nobody, now, now + Unreadable);
         }
         catch (Exception e)
             when (e
@@ -49,7 +52,7 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
                         or IndexOutOfRangeException
             )
         {
-            return new(NodeName.Nobody, now, now + Unreadable);
+            return new Promise(NodeName.Nobody, now, now + Unreadable);
         }
     }
 
@@ -108,7 +111,7 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // What is left there is over, and delays this node by one ttl after the next reboot.
+                // The remaining file is harmless. At worst it delays this node by one ttl after the next reboot.
             }
         }
     }

@@ -3,18 +3,21 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres;
 
-/// <summary>The newest reading, combined from what several observers post. Reading it never waits.</summary>
+/// <summary>
+/// Holds the latest <see cref="PostgresReading"/>, which several probes update. Reading it never blocks.
+/// </summary>
 internal sealed class ReadingBoard
 {
     private readonly Lock _gate = new();
     private volatile PostgresReading _latest = PostgresReading.Nothing;
 
     /// <summary>
-    /// Raised, outside the lock and on the poster's thread, when a reading differs in more than times and positions.
+    /// Raised when a reading changes in more than its times and LSNs. Handlers run on the updating thread, outside the
+    /// lock.
     /// </summary>
     /// <remarks>
-    /// Positions change all the time on a working server. If that counted as a change, each probe would wake the loop, which would start the
-    /// next probe.
+    /// LSNs change constantly on a busy server. If they counted as a change, every probe would wake the event loop,
+    /// which would start the next probe.
     /// </remarks>
     public event Action? Changed;
 
@@ -37,16 +40,22 @@ internal sealed class ReadingBoard
         }
     }
 
+    /// <summary>Stores a probe result, unless the server has exited or a newer result has already arrived.</summary>
+    /// <param name="version">The server's <c>server_version_num</c>, or 0 to keep the previous value.</param>
     public void PostSql(SqlReading sql, int version) =>
         Post(before =>
-            !before.IsRunning || (Dated(sql) is { } asked && Dated(before.Sql) is { } known && asked < known)
-                ? before // it is about a server that has ended since, or a later answer came first
-                : before with
-                {
-                    Sql = sql,
-                    ServerVersion = version == 0 ? before.ServerVersion : version,
-                }
-        );
+        {
+            if (!before.IsRunning || Dated(sql) < Dated(before.Sql))
+            {
+                return before;
+            }
+
+            return before with
+            {
+                Sql = sql,
+                ServerVersion = version == 0 ? before.ServerVersion : version,
+            };
+        });
 
     internal static bool Matters(PostgresReading before, PostgresReading after) =>
         !Equals(before.Directory, after.Directory)
@@ -82,7 +91,7 @@ internal sealed class ReadingBoard
         };
 
     /// <summary>
-    /// Who streams, and which slots there are: arrays compare by reference, so they are compared here.
+    /// Returns comparable keys for the walsenders and slots. Record equality would compare their arrays by reference.
     /// </summary>
     private static IEnumerable<string> Names(SqlReading sql) =>
         sql is not SqlReading.Answered answered

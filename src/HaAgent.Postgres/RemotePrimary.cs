@@ -6,12 +6,15 @@ using Npgsql;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Finds out which host of a remote cluster is its primary, for tools that take one address.</summary>
+/// <summary>Finds the primary among the hosts of a remote cluster, for tools that accept only one address.</summary>
 internal sealed class RemotePrimary(ServerContext context)
 {
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(5);
 
-    /// <returns>The same with one address: of the primary, else of the standby with the most WAL. The given one if it has a single address, or nobody answers.</returns>
+    /// <summary>
+    /// Narrows <paramref name="source"/> to one address: the primary, or else the standby with the highest LSN. The
+    /// first address is used if there is only one or if no host responds.
+    /// </summary>
     public async Task<Upstream> FindAsync(Upstream source, CancellationToken stop)
     {
         Upstream? standby = null;
@@ -20,7 +23,7 @@ internal sealed class RemotePrimary(ServerContext context)
         foreach (var url in urls.Count > 1 ? urls : [])
         {
             var host = source with { ConnUrl = url };
-            switch (await AskAsync(url, stop).ConfigureAwait(false))
+            switch (await AskAsync(url, stop))
             {
                 case { InRecovery: false }:
                     return host;
@@ -33,7 +36,7 @@ internal sealed class RemotePrimary(ServerContext context)
         return standby ?? source with { ConnUrl = urls.FirstOrDefault(source.ConnUrl) };
     }
 
-    /// <summary>Null: it does not say.</summary>
+    /// <summary>Returns null if the host cannot be queried.</summary>
     private async Task<(bool InRecovery, Lsn Has)?> AskAsync(string url, CancellationToken stop)
     {
         if (!UpstreamAddress.TryParse(url, out var address))
@@ -43,14 +46,14 @@ internal sealed class RemotePrimary(ServerContext context)
 
         try
         {
-            var session = await SqlSession
-                .OpenAsync(context.Connections.ForRewind(address), context.Clock, Within, stop)
-                .ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
-            {
-                var row = (await session.QueryAsync(PostgresQueries.LeaderFacts).ConfigureAwait(false))[0];
-                return (row[1] is true, Lsn.TryParse((string?)row[3], out var position) ? position : Lsn.Unknown);
-            }
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.ForRewind(address),
+                context.Clock,
+                Within,
+                stop
+            );
+            var row = (await session.QueryAsync(PostgresQueries.LeaderFacts))[0];
+            return (row[1] is true, Lsn.TryParse((string?)row[3], out var position) ? position : Lsn.Unknown);
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {

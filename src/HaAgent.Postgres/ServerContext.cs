@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres;
 
-/// <summary>The objects that the parts of the local server share. Created once.</summary>
+/// <summary>The services and state that all classes for one local server share.</summary>
 internal sealed class ServerContext : IDisposable
 {
     private const string OomScore = "/proc/self/oom_score_adj";
@@ -24,7 +24,7 @@ internal sealed class ServerContext : IDisposable
         ILogger postmasterLog
     )
     {
-        _ = options.SocketsBeside; // ask the disk now: later a hung disk would block the loop
+        _ = options.SocketsBeside; // Resolve this path now. Later, a hung disk would block the event loop.
         Clock = clock;
         Log = log;
         PostmasterLog = postmasterLog;
@@ -56,7 +56,7 @@ internal sealed class ServerContext : IDisposable
 
     public ILogger Log { get; }
 
-    /// <summary>Of its coming and going, which some want to hear less of.</summary>
+    /// <summary>The logger for starts and stops of the postmaster, whose level can be set separately.</summary>
     public ILogger PostmasterLog { get; }
 
     public KernelEvents Events { get; }
@@ -109,10 +109,13 @@ internal sealed class ServerContext : IDisposable
         LogConfigurationWarnings();
     }
 
-    /// <summary>What a server program needs beyond the cleaned environment.</summary>
+    /// <summary>
+    /// Returns the variables that a <c>postgres</c> process needs in addition to the <see cref="CleanEnvironment"/>.
+    /// </summary>
     /// <remarks>
-    /// The pid in an old lock file (postmaster.pid, or that of the socket) may be in use: by an unrelated process, or by the dead postmaster
-    /// until init removes it. The server would take that process for a running server, unless it is told that the pid belongs to an ancestor.
+    /// The PID in a stale lock file may be in use by an unrelated process, or by the dead postmaster until init reaps
+    /// it. PostgreSQL would treat that process as a running server, unless <c>PG_GRANDPARENT_PID</c> declares it to be
+    /// an ancestor.
     /// </remarks>
     public Dictionary<string, string> EnvironmentForServer()
     {
@@ -123,8 +126,8 @@ internal sealed class ServerContext : IDisposable
             variables["PG_GRANDPARENT_PID"] = pid.ToString(System.Globalization.CultureInfo.InvariantCulture);
         }
 
-        // The unit protects the agent, and with it the postmaster, from the kernel when memory runs out. Backends go back to
-        // the usual rank (PostgreSQL documentation, "Linux Memory Overcommit").
+        // The systemd unit protects the agent, and thus the postmaster, from the OOM killer. Backends must return to
+        // the normal score. See "Linux Memory Overcommit" in the PostgreSQL manual.
         if (File.ReadAllText(OomScore).StartsWith('-'))
         {
             variables["PG_OOM_ADJUST_FILE"] = OomScore;
@@ -134,8 +137,8 @@ internal sealed class ServerContext : IDisposable
         return variables;
     }
 
-    /// <summary>A session with the local server as the superuser.</summary>
-    /// <param name="database">Null: the configured one.</param>
+    /// <summary>Opens a superuser session on the local server.</summary>
+    /// <param name="database">The database, or null for the configured one.</param>
     public Task<SqlSession> ConnectAsync(TimeSpan timeout, CancellationToken stop, string? database = null) =>
         SqlSession.OpenAsync(
             Connections.Local(PostmasterPidFile.TryRead(DataDirectory), "HaAgent", statementTimeoutMs: 0, database),
@@ -151,7 +154,7 @@ internal sealed class ServerContext : IDisposable
         Events.Dispose();
     }
 
-    /// <summary>Logs settings that have no effect: once for each configuration, however often the files are written.</summary>
+    /// <summary>Logs a warning once per configuration, however often the files are written.</summary>
     public void Warn(string text)
     {
         if (IsNews(text))
@@ -160,10 +163,10 @@ internal sealed class ServerContext : IDisposable
         }
     }
 
-    /// <summary>Whether the files are compared for the first time with the present configuration: a later look finds them as this one leaves them.</summary>
+    /// <summary>Returns true only for the first comparison of the files with the current configuration.</summary>
     public bool IsFirstComparison() => IsNews("the files were compared");
 
-    /// <summary>Whether this was not said of the present configuration before.</summary>
+    /// <summary>Returns true only for the first call with this text since the configuration last changed.</summary>
     public bool IsNews(string text)
     {
         lock (_said)

@@ -7,13 +7,15 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres;
 
 /// <summary>
-/// For <c>--validate-config</c>: finds what the agent or PostgreSQL need on this machine for a start, and what is missing. Changes nothing.
+/// Implements the PostgreSQL part of <c>--validate-config</c>: checks that the files and directories needed for a start
+/// exist on this host. Changes nothing.
 /// </summary>
 public static class ServerRehearsal
 {
     private static readonly string[] ClientFiles = ["sslcert", "sslkey", "sslrootcert", "sslcrl"];
 
-    /// <param name="dynamicConfig">What a new cluster would begin with.</param>
+    /// <summary>Returns one exception per problem found.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
     public static async Task<IReadOnlyList<ConfigurationException>> CheckAsync(
         PostgresOptions options,
         JsonObject dynamicConfig,
@@ -25,13 +27,11 @@ public static class ServerRehearsal
         var problems = new List<ConfigurationException>();
         if (UnixFile.CurrentUser != 0)
         {
-            problems.AddRange(
-                await PostgresPreflight.CheckAsync(options, dynamicConfig, clock, stop).ConfigureAwait(false)
-            );
+            problems.AddRange(await PostgresPreflight.CheckAsync(options, dynamicConfig, clock, stop));
         }
         else
         {
-            // Who validates as root does not start the agent as root.
+            // Validating as root is allowed, because the agent itself will run as another user.
             CheckCreation("postgresql.data_dir", options.DataDirectory, problems);
             if (LayoutCheck.FindMistake(options, dynamicConfig) is { } layout)
             {
@@ -45,8 +45,8 @@ public static class ServerRehearsal
         return problems;
     }
 
-    /// <summary>What a start would do differently from the configuration, or only warn about.</summary>
-    /// <param name="dynamicConfig">What a new cluster would begin with.</param>
+    /// <summary>Returns the warnings that a start would log, such as ignored settings.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
     public static IEnumerable<string> Warnings(PostgresOptions options, JsonObject dynamicConfig)
     {
         IEnumerable<string> configured = PostgresEffectiveConfiguration.Build(options, dynamicConfig).Warnings;
@@ -99,7 +99,7 @@ public static class ServerRehearsal
             Folder("postgresql.parameters.unix_socket_directories", sockets);
         }
 
-        // PostgreSQL creates the folder of its log, but not the folders above it.
+        // PostgreSQL creates its log directory, but not the parents of that directory.
         if (
             ValueParsers.Bool(parameters.GetValueOrDefault("logging_collector")) == true
             && parameters.GetValueOrDefault("log_directory") is ['/', ..] log
@@ -159,7 +159,7 @@ public static class ServerRehearsal
             }
         }
 
-        // A relative path is searched in folders that may be created later.
+        // Relative paths are skipped, because they refer to directories that may be created later.
         void File(string setting, string? path)
         {
             if (
@@ -173,7 +173,7 @@ public static class ServerRehearsal
         }
     }
 
-    /// <summary>Adds what the checks of a start, which run first, have not found already.</summary>
+    /// <summary>Adds a problem unless the preflight checks have already reported it.</summary>
     private static void Add(List<ConfigurationException> problems, string setting, string path, string remedy)
     {
         if (!problems.Exists(found => found.Message.StartsWith($"{setting} = '{path}'", StringComparison.Ordinal)))

@@ -6,20 +6,25 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Waits for changes of the server: its end, the end of its clients, a state of its control file.</summary>
+/// <summary>
+/// Waits for the server to exit, to lose its clients, or to reach a state in its control file, and unblocks a stalled
+/// shutdown or promotion.
+/// </summary>
 internal sealed class ServerWaits(ServerContext context)
 {
     private static readonly TimeSpan ScanEvery = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan PollBlind = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan PollWatched = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A walsender that has sent nothing for this time, while the server waits for it, will send nothing any more.</summary>
+    /// <summary>A walsender that sends nothing for this long during a shutdown is considered hung.</summary>
     private static readonly TimeSpan HungAfter = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan BetweenSignals = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan BetweenWakeUps = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Then a promotion has begun, or waits for something that no signal ends.</summary>
+    /// <summary>
+    /// After this time a promotion has either begun or is blocked by something that a signal cannot resolve.
+    /// </summary>
     private static readonly TimeSpan PromotionWithin = TimeSpan.FromSeconds(2);
 
     public async Task<bool> ForExitAsync(Instant notAfter, CancellationToken stop)
@@ -38,7 +43,9 @@ internal sealed class ServerWaits(ServerContext context)
         return true;
     }
 
-    /// <remarks>Polls, because nothing reports the end of processes that are not our children. Only while a stop is under way.</remarks>
+    /// <remarks>
+    /// Polls, because there is no notification when a process that is not a child exits. Used only during a shutdown.
+    /// </remarks>
     public async Task<bool> ForNoClientsAsync(Instant notAfter, CancellationToken stop)
     {
         while (context.Postmaster.HasClientBackends(context.Options.Scope))
@@ -48,7 +55,7 @@ internal sealed class ServerWaits(ServerContext context)
                 return false;
             }
 
-            await Task.Delay(ScanEvery, context.Clock, stop).ConfigureAwait(false);
+            await Task.Delay(ScanEvery, context.Clock, stop);
         }
 
         return true;
@@ -64,14 +71,12 @@ internal sealed class ServerWaits(ServerContext context)
         try
         {
             var path = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
-            watch = await context
-                .Disk.AskAsync(() => FileWatch.TryCreate(path, context.Events), Left(notAfter))
-                .ConfigureAwait(false);
-            return await ForControlStateAsync(watch, states, notAfter, stop).ConfigureAwait(false);
+            watch = await context.Disk.AskAsync(() => FileWatch.TryCreate(path, context.Events), Left(notAfter));
+            return await ForControlStateAsync(watch, states, notAfter, stop);
         }
         catch (TimeoutException)
         {
-            return false; // the disk does not answer
+            return false; // The disk is not responding.
         }
         finally
         {
@@ -80,15 +85,15 @@ internal sealed class ServerWaits(ServerContext context)
     }
 
     /// <remarks>
-    /// In the order in which PostgreSQL waits: for its clients, until each walsender has sent everything, for the shutdown checkpoint. The text
-    /// changes when there is progress, also with <c>update_process_title = off</c>.
+    /// PostgreSQL waits first for its clients, then for each walsender to send all WAL, then for the shutdown
+    /// checkpoint. The text changes whenever there is progress, even with <c>update_process_title = off</c>.
     /// </remarks>
     public async Task<string> WhatKeepsAStopAsync(Instant notAfter)
     {
         try
         {
-            var state = await ReadStateAsync(notAfter).ConfigureAwait(false);
-            var toArchive = await context.Disk.AskAsync(CountToArchive, Left(notAfter)).ConfigureAwait(false);
+            var state = await ReadStateAsync(notAfter);
+            var toArchive = await context.Disk.AskAsync(CountToArchive, Left(notAfter));
             return StopText.Of(
                 [.. context.Postmaster.Children().Select(Describe)],
                 context.Options.Scope,
@@ -98,26 +103,24 @@ internal sealed class ServerWaits(ServerContext context)
         }
         catch (TimeoutException)
         {
-            return "the disk of the data directory, which does not answer";
+            return "the disk of the data directory, which is not responding";
         }
     }
 
     /// <remarks>
-    /// Only in the phase in which a primary waits for nothing but its walsenders: its clients are gone, and its shutdown checkpoint has not begun.
+    /// Acts only while a primary is waiting for nothing but its walsenders: its clients are gone, and its shutdown
+    /// checkpoint has not begun.
     /// </remarks>
     public async Task EndHungWalSendersAsync(CancellationToken stop)
     {
         var before = HungWalSenders.Among(context.Postmaster.Children(), context.Options.Scope);
-        if (
-            before.IsEmpty
-            || await ReadStateAsync(context.Now + HungAfter).ConfigureAwait(false) != ControlState.InProduction
-        )
+        if (before.IsEmpty || await ReadStateAsync(context.Now + HungAfter) != ControlState.InProduction)
         {
             return;
         }
 
-        await Task.Delay(HungAfter, context.Clock, stop).ConfigureAwait(false);
-        if (await ReadStateAsync(context.Now + HungAfter).ConfigureAwait(false) != ControlState.InProduction)
+        await Task.Delay(HungAfter, context.Clock, stop);
+        if (await ReadStateAsync(context.Now + HungAfter) != ControlState.InProduction)
         {
             return;
         }
@@ -129,10 +132,11 @@ internal sealed class ServerWaits(ServerContext context)
             PgLog.WalSenderHangs(context.PostmasterLog, sender.Title);
             using var process = PidFd.TryOpen(sender.Pid);
 
-            // At the first signal it tries to tell the replica that it ends, and hangs in that. At the second one it ends at once.
+            // After the first signal, the walsender hangs while sending an error to the replica. The second signal
+            // makes it exit immediately.
             if (process is not null && ProcScan.TitleOf(sender.Pid) == sender.Title && process.Send(PidFd.SigTerm))
             {
-                await Task.Delay(BetweenSignals, context.Clock, stop).ConfigureAwait(false);
+                await Task.Delay(BetweenSignals, context.Clock, stop);
                 process.Send(PidFd.SigTerm);
             }
         }
@@ -149,22 +153,21 @@ internal sealed class ServerWaits(ServerContext context)
         return Directory.Exists(status) ? Directory.EnumerateFiles(status, "*.ready").Count() : 0;
     }
 
-    /// <summary>Makes sure that a promotion begins at once after it was requested.</summary>
+    /// <summary>Wakes the startup process until a requested promotion has begun.</summary>
     /// <remarks>
-    /// In a quick hand-over, PostgreSQL may get the request just when it is about to connect to the old primary again. Then it sleeps for
-    /// <c>wal_retrieve_retry_interval</c> (5 s) before it acts on it. The same signal, sent once more to its startup process, wakes it and does
-    /// nothing else.
+    /// In a fast switchover, the request may arrive just as PostgreSQL tries to reconnect to the old primary. The
+    /// startup process then sleeps for <c>wal_retrieve_retry_interval</c> (5 s by default) before it acts. Repeating
+    /// the promotion signal wakes it and has no other effect.
     /// </remarks>
     public async Task ForPromotionAsync()
     {
         var limit = context.Now + PromotionWithin;
         while (
             !await ForControlStateAsync(
-                    [ControlState.InProduction],
-                    context.Now + BetweenWakeUps,
-                    CancellationToken.None
-                )
-                .ConfigureAwait(false)
+                [ControlState.InProduction],
+                context.Now + BetweenWakeUps,
+                CancellationToken.None
+            )
             && context.Now < limit
             && !context.Postmaster.Exited.IsCompleted
         )
@@ -193,11 +196,11 @@ internal sealed class ServerWaits(ServerContext context)
     {
         while (true)
         {
-            // Take both before the file is read, so that no change is missed.
+            // Get both tasks before reading the file, so that no change is missed.
             var changed = watch?.Changed;
             var exited = context.Postmaster.Exited;
             var hasEnded = exited.IsCompleted || context.Postmaster.Process is ServerProcess.SingleUser;
-            if (await ReadStateAsync(notAfter).ConfigureAwait(false) is { } state && states.Contains(state))
+            if (await ReadStateAsync(notAfter) is { } state && states.Contains(state))
             {
                 return true;
             }
@@ -209,9 +212,7 @@ internal sealed class ServerWaits(ServerContext context)
             }
 
             var pause = watch is null ? PollBlind : PollWatched;
-            await Waiting
-                .AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited)
-                .ConfigureAwait(false);
+            await Waiting.AnyAsync(context.Clock, left < pause ? left : pause, stop, exited, changed ?? exited);
         }
     }
 
@@ -219,11 +220,7 @@ internal sealed class ServerWaits(ServerContext context)
     {
         try
         {
-            return (
-                await context
-                    .Disk.AskAsync(() => PgControlFile.Read(context.DataDirectory), Left(notAfter))
-                    .ConfigureAwait(false)
-            ).State;
+            return (await context.Disk.AskAsync(() => PgControlFile.Read(context.DataDirectory), Left(notAfter))).State;
         }
         catch (IOException)
         {

@@ -11,7 +11,7 @@ namespace HaAgent.Postgres;
 /// <summary>Collects a <see cref="SourceSurvey"/> for a standby leader.</summary>
 internal sealed class SourceSurveyor(ServerContext context, Observer observer)
 {
-    /// <summary>More bytes than a checkpoint record and a page header have together.</summary>
+    /// <summary>Larger than a checkpoint record plus a page header.</summary>
     private const ulong TailLength = 256;
     private const ulong PageSize = 8192;
 
@@ -28,10 +28,10 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
     public async Task<SourceSurvey> SurveyAsync(Upstream source, CancellationToken stop)
     {
         var queries = WalSource.Urls(source).Select(url => QueryAsync(SingleHost(source, url), stop));
-        var hosts = await Task.WhenAll(queries).ConfigureAwait(false);
-        var local = await observer.AnswerAsync(context.Now + Timeout, stop).ConfigureAwait(false);
+        var hosts = await Task.WhenAll(queries);
+        var local = await observer.AnswerAsync(context.Now + Timeout, stop);
         var received = (local.Sql as SqlReading.Answered)?.Position ?? Lsn.Unknown;
-        var endsWithShutdown = received.IsKnown && await EndsWithShutdownAsync(received, stop).ConfigureAwait(false);
+        var endsWithShutdown = received.IsKnown && await EndsWithShutdownAsync(received, stop);
         return new([.. hosts], received, endsWithShutdown);
     }
 
@@ -57,14 +57,14 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
 
         try
         {
-            var session = await SqlSession
-                .OpenAsync(context.Connections.ForRewind(address), context.Clock, Timeout, stop)
-                .ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
-            {
-                var rows = await session.QueryAsync(PositionQuery).ConfigureAwait(false);
-                return Parse(host, (string?)rows[0][0], rows[0][1] is true, (string?)rows[0][2]);
-            }
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.ForRewind(address),
+                context.Clock,
+                Timeout,
+                stop
+            );
+            var rows = await session.QueryAsync(PositionQuery);
+            return Parse(host, (string?)rows[0][0], rows[0][1] is true, (string?)rows[0][2]);
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException or SocketException or IOException)
         {
@@ -79,12 +79,16 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
             return new(host, SourceHostState.Rejected, Error: $"it has another system identifier, {systemIdentifier}");
         }
 
+        var state = inRecovery ? SourceHostState.Standby : SourceHostState.Primary;
         return Lsn.TryParse(position, out var lsn)
-            ? new(host, inRecovery ? SourceHostState.Standby : SourceHostState.Primary, lsn)
-            : new(host, SourceHostState.Rejected, Error: "it reported no WAL position");
+            ? new SourceHost(host, state, lsn)
+            : new SourceHost(host, SourceHostState.Rejected, Error: "it reported no WAL position");
     }
 
-    /// <summary>Reads the WAL itself: the control file of a standby changes only at a restartpoint.</summary>
+    /// <summary>
+    /// Whether the received WAL ends with a shutdown checkpoint. Reads the WAL itself, because a standby updates its
+    /// control file only at restartpoints.
+    /// </summary>
     private async Task<bool> EndsWithShutdownAsync(Lsn end, CancellationToken stop)
     {
         var directory = Path.Combine(context.DataDirectory, "pg_wal");
@@ -108,10 +112,10 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
                 context.Configuration.Tool("pg_waldump"),
                 [$"--path={directory}", $"--timeline={timeline}", $"--start={new Lsn(start)}", $"--end={end}"]
             );
-            var result = await context.Runner.RunAsync(command, Timeout, stop).ConfigureAwait(false);
+            var result = await context.Runner.RunAsync(command, Timeout, stop);
             if (WalDump.Parse(result.Output, result.Error).Records is [.., var last])
             {
-                // A record that is cut off at the end would hide behind the checkpoint.
+                // pg_waldump does not show a truncated record after the checkpoint, so check the length too.
                 return result.Succeeded && last.IsShutdownCheckpoint && IsLastRecord(last.Position, end);
             }
         }

@@ -12,56 +12,54 @@ using Npgsql;
 
 namespace HaAgent.Postgres;
 
-/// <summary>The single commands to a running server: checkpoint, promotion, replay, slots.</summary>
+/// <summary>
+/// Sends individual commands to the running server: checkpoint, promotion, resuming replay, and slot changes.
+/// </summary>
 internal sealed class SqlCommands(ServerContext context)
 {
     private static readonly TimeSpan CommandWithin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LogicalWithin = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Has a connection of its own and no statement timeout: the more dirty pages there are, the longer a checkpoint takes.
+    /// Runs a checkpoint on a separate connection without a statement timeout, because its duration depends on the
+    /// number of dirty pages.
     /// </summary>
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop) =>
         Steps.RunAsync(context, "checkpoint", async () =>
         {
-            var session = await context.ConnectAsync(timeout, stop).ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
-            {
-                await session.ExecuteAsync(PostgresQueries.Checkpoint).ConfigureAwait(false);
-                return null;
-            }
+            await using var session = await context.ConnectAsync(timeout, stop);
+            await session.ExecuteAsync(PostgresQueries.Checkpoint);
+            return null;
         });
 
     /// <remarks>
-    /// Since version 14 a standby pauses replay when its primary got a larger limit than it has itself. When it is told to resume, it ends, and
-    /// its next start takes over the limit. In the server's status this looks like an operator's pause. Only the limits show the difference.
+    /// Since version 14, a standby pauses replay if its primary has a higher limit, such as <c>max_connections</c>.
+    /// Resuming makes it shut down, and the next start applies the higher limit. The server reports this like a pause
+    /// by the operator, so the limits are compared to distinguish the two.
     /// </remarks>
     public Task<StepResult> ResumeReplayAsync(CancellationToken stop) =>
-        Steps.RunAsync(context, "looking why replay is paused", isRoutine: true, async () =>
+        Steps.RunAsync(context, "checking why replay is paused", isRoutine: true, async () =>
         {
-            var limits = await context.ControlData.LimitsOfPrimaryAsync(stop).ConfigureAwait(false);
-            var session = await context.ConnectAsync(CommandWithin, stop).ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
+            var limits = await context.ControlData.LimitsOfPrimaryAsync(stop);
+            await using var session = await context.ConnectAsync(CommandWithin, stop);
+            foreach (var (name, ofPrimary) in limits)
             {
-                foreach (var (name, ofPrimary) in limits)
+                var rows = await session.QueryAsync(PostgresQueries.Setting, name);
+                if (rows is [[string text]] && long.Parse(text, CultureInfo.InvariantCulture) < ofPrimary)
                 {
-                    var rows = await session.QueryAsync(PostgresQueries.Setting, name).ConfigureAwait(false);
-                    if (rows is [[string text]] && long.Parse(text, CultureInfo.InvariantCulture) < ofPrimary)
-                    {
-                        PgLog.ReplayHalted(context.Log, name, text, ofPrimary);
-                        await session.ExecuteAsync(PostgresQueries.ResumeReplay).ConfigureAwait(false);
-                        return null;
-                    }
+                    PgLog.ReplayHalted(context.Log, name, text, ofPrimary);
+                    await session.ExecuteAsync(PostgresQueries.ResumeReplay);
+                    return null;
                 }
-
-                return null;
             }
+
+            return null;
         });
 
     /// <remarks>
-    /// Does the same as <c>pg_ctl promote</c>: a file and a signal. The file alone may be enough, because any child's message to the postmaster
-    /// makes it look for the file. So the clock is read directly before the file is created. A file that was created too late is removed before
-    /// the signal.
+    /// Like <c>pg_ctl promote</c>, this creates a file and sends a signal. The file alone can trigger the promotion,
+    /// because the postmaster checks for it whenever a child signals. The deadline is therefore checked immediately
+    /// before the file is created, and a file that was created too late is removed before the signal is sent.
     /// </remarks>
     public Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop) =>
         Steps.RunAsync(context, "promotion", () =>
@@ -91,16 +89,19 @@ internal sealed class SqlCommands(ServerContext context)
                 isRoutine: changes.All(change => change is SlotChange.Advance),
                 async () =>
                 {
-                    var session = await context.ConnectAsync(CommandWithin, stop).ConfigureAwait(false);
-                    await using (session.ConfigureAwait(false))
-                    {
-                        return await ReplicationSlots.ChangeAsync(session, changes).ConfigureAwait(false);
-                    }
+                    await using var session = await context.ConnectAsync(CommandWithin, stop);
+                    return await ReplicationSlots.ChangeAsync(session, changes);
                 }
             );
 
-    /// <summary>Logical decoding happens in the slot's database. One that cannot be reached is in the way of no other.</summary>
-    /// <remarks>What fails here may fail for days, such as a missing plugin. The caller tells of it once.</remarks>
+    /// <summary>
+    /// Applies the changes per database, because logical decoding runs in the slot's database. An unreachable database
+    /// does not block the others.
+    /// </summary>
+    /// <remarks>
+    /// Failures are not logged here. They can persist for days, as with a missing plugin, and the caller reports them
+    /// once.
+    /// </remarks>
     private async Task<StepResult> ChangeLogicalSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop)
     {
         var began = context.Now;
@@ -111,16 +112,11 @@ internal sealed class SqlCommands(ServerContext context)
             )
         )
         {
-            var problem = await Steps
-                .TryAsync(async () =>
-                {
-                    var session = await context.ConnectAsync(LogicalWithin, stop, there.Key).ConfigureAwait(false);
-                    await using (session.ConfigureAwait(false))
-                    {
-                        return await ReplicationSlots.ChangeAsync(session, [.. there]).ConfigureAwait(false);
-                    }
-                })
-                .ConfigureAwait(false);
+            var problem = await Steps.TryAsync(async () =>
+            {
+                await using var session = await context.ConnectAsync(LogicalWithin, stop, there.Key);
+                return await ReplicationSlots.ChangeAsync(session, [.. there]);
+            });
             if (problem is not null)
             {
                 problems.Add($"{string.Join(", ", there.Select(change => change.Name))} in {there.Key}: {problem}");
@@ -132,10 +128,10 @@ internal sealed class SqlCommands(ServerContext context)
             : StepResult.Failed(string.Join("; ", problems), context.Now - began);
     }
 
-    /// <returns>What failed; null when PostgreSQL was told.</returns>
+    /// <returns>An error message, or null if PostgreSQL was signaled.</returns>
     private string? Promote(Timeline next, Instant notAfter, CancellationToken stop)
     {
-        const string TooLate = "the time to promote had passed";
+        const string TooLate = "the deadline for the promotion had passed";
         var path = Path.Combine(context.DataDirectory, "promote");
         var mode = AtomicFile.ModeFor(path, context.DataDirectory);
         if (context.Postmaster.Process is not ServerProcess.Running)
@@ -170,7 +166,7 @@ internal sealed class SqlCommands(ServerContext context)
             return TooLate;
         }
 
-        return context.Postmaster.Signal(PidFd.SigUsr1) ? null : "the server ended";
+        return context.Postmaster.Signal(PidFd.SigUsr1) ? null : "the server has exited";
     }
 
     private void PassOver(Timeline current, Timeline next)

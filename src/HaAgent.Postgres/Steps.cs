@@ -5,15 +5,15 @@ using Npgsql;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Turns the possible exceptions of a step into its result.</summary>
+/// <summary>Runs a step of a job, logs its outcome, and converts expected exceptions to a failed result.</summary>
 internal static class Steps
 {
-    /// <param name="body">Returns what failed; null when done.</param>
+    /// <param name="body">Returns an error message, or null on success.</param>
     public static Task<StepResult> RunAsync(ServerContext context, string step, Func<Task<string?>> body) =>
         RunAsync(context, step, isRoutine: false, body);
 
-    /// <param name="isRoutine">It runs in every cycle and changes nothing, so it is logged only when it fails.</param>
-    /// <param name="body">Returns what failed; null when done.</param>
+    /// <param name="isRoutine">Whether the step runs so often that only failures are logged.</param>
+    /// <param name="body">Returns an error message, or null on success.</param>
     public static async Task<StepResult> RunAsync(
         ServerContext context,
         string step,
@@ -22,7 +22,7 @@ internal static class Steps
     )
     {
         var began = context.Now;
-        var problem = await TryAsync(body).ConfigureAwait(false);
+        var problem = await TryAsync(body);
         var took = Instant.Now(context.Clock) - began;
         if (problem is null)
         {
@@ -38,12 +38,13 @@ internal static class Steps
         return StepResult.Failed(problem, took);
     }
 
-    /// <returns>What failed; null when done.</returns>
+    /// <summary>Runs <paramref name="body"/> without logging.</summary>
+    /// <returns>Its error message or that of an expected exception, or null on success.</returns>
     public static async Task<string?> TryAsync(Func<Task<string?>> body)
     {
         try
         {
-            return await body().ConfigureAwait(false);
+            return await body();
         }
         catch (NpgsqlException e)
         {

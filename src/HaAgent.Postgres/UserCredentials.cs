@@ -4,8 +4,8 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres;
 
-/// <summary>A database user of the configuration with what libpq needs to connect as it.</summary>
-/// <remarks>A class and not a record: a record would print the password.</remarks>
+/// <summary>A configured database user, with its password and libpq connection options.</summary>
+/// <remarks>This is not a record, because a record's <c>ToString</c> would print the password.</remarks>
 public sealed class UserCredentials
 {
     private static readonly string[] ConnectionKeys =
@@ -22,7 +22,7 @@ public sealed class UserCredentials
         "sslnegotiation",
     ];
 
-    /// <summary>What libpq takes. With anything else no replica could connect.</summary>
+    /// <summary>The values that libpq accepts. Any other value would prevent replicas from connecting.</summary>
     private static readonly Dictionary<string, string[]> Choices = new(StringComparer.Ordinal)
     {
         ["sslmode"] = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"],
@@ -38,23 +38,25 @@ public sealed class UserCredentials
         Connection = connection;
     }
 
-    /// <summary>Null: the operating system's user.</summary>
+    /// <summary>The user name, or null to use the operating system user.</summary>
     public string? Username { get; }
 
-    /// <summary>Null: none is configured.</summary>
+    /// <summary>The password, or null if none is configured.</summary>
     public string? Password { get; }
 
-    /// <summary><c>sslmode</c> and the like, by libpq's names.</summary>
+    /// <summary>Connection options such as <c>sslmode</c>, by libpq keyword.</summary>
     public ImmutableDictionary<string, string> Connection { get; }
 
-    /// <param name="setting">Full path, for errors.</param>
-    /// <exception cref="ConfigurationException">A value that no password file or connection string can
-    /// hold.</exception>
+    /// <summary>Reads one entry of <c>postgresql.authentication</c>.</summary>
+    /// <param name="setting">The entry's full path, for error messages.</param>
+    /// <exception cref="ConfigurationException">
+    /// A value is invalid, or cannot be written to a password file or connection string.
+    /// </exception>
     internal static UserCredentials Read(JsonNode? section, string setting)
     {
         if (section is not null and not JsonObject)
         {
-            throw new ConfigurationException(setting, null, "must be a map with username and password.");
+            throw new ConfigurationException(setting, value: null, "must be a map with username and password.");
         }
 
         var map = section as JsonObject;
@@ -97,7 +99,7 @@ public sealed class UserCredentials
             throw new ConfigurationException(
                 setting,
                 show ? value : null,
-                "holds a line break or a zero byte, which no PostgreSQL password file can hold. Choose another value."
+                "contains a line break or a zero byte, which a PostgreSQL password file cannot represent. Choose another value."
             );
         }
     }

@@ -1,20 +1,18 @@
 namespace HaAgent.Postgres;
 
-/// <summary>Waiting for the first of several things, for a limited time.</summary>
+/// <summary>Helpers for waits with a timeout.</summary>
 internal static class Waiting
 {
     private static readonly TimeSpan Longest = TimeSpan.FromDays(1);
 
-    /// <summary>A time that timers take: not negative, and not for ever.</summary>
-    public static TimeSpan Bounded(TimeSpan time) =>
-        time < TimeSpan.Zero ? TimeSpan.Zero
-        : time > Longest ? Longest
-        : time;
+    /// <summary>Limits a duration to a range that timers accept.</summary>
+    public static TimeSpan Bounded(TimeSpan duration) =>
+        TimeSpan.FromTicks(Math.Clamp(duration.Ticks, 0, Longest.Ticks));
 
     /// <summary>
-    /// Returns when one of the tasks has ended or the time is over; their failures are not looked at.
+    /// Waits until one of the tasks completes or the timeout expires. Exceptions of the tasks are ignored.
     /// </summary>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public static async Task AnyAsync(TimeProvider clock, TimeSpan atMost, CancellationToken stop, params Task[] tasks)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);

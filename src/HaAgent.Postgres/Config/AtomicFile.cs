@@ -2,17 +2,24 @@ using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>Replaces files so that a reader, and a reboot, sees the old content or the new one whole.</summary>
+/// <summary>
+/// Replaces files atomically: a concurrent reader, or a reader after a crash, sees either the complete old content or
+/// the complete new content.
+/// </summary>
 internal static class AtomicFile
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string TemporarySuffix = ".haagent-new";
 
-    /// <summary>Writes, synchronises, renames, and synchronises the directory.</summary>
-    /// <remarks>A link or a FIFO at the path is replaced. Nothing is written through it.</remarks>
-    /// <param name="mode">Exactly these bits, whatever the umask; set before any content is there.</param>
-    /// <exception cref="IOException">It could not be written; the old file is untouched.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be written.</exception>
+    /// <summary>
+    /// Writes and fsyncs a temporary file, renames it to <paramref name="path"/>, and fsyncs the directory.
+    /// </summary>
+    /// <remarks>A symbolic link or FIFO at the path is replaced, not followed.</remarks>
+    /// <param name="mode">
+    /// The exact permission bits, regardless of the umask. They are set before any content is written.
+    /// </param>
+    /// <exception cref="IOException">The file could not be written. The old file is unchanged.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to write the file was denied.</exception>
     public static void Write(string path, string content, UnixFileMode mode = OwnerOnly)
     {
         var temporary = path + TemporarySuffix;
@@ -39,7 +46,8 @@ internal static class AtomicFile
         UnixFile.SynchronizeDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>Writes only when the content differs; true when it did.</summary>
+    /// <summary>Writes the file if its content or mode differs.</summary>
+    /// <returns>True if the file was written.</returns>
     public static bool WriteIfDifferent(string path, string content, UnixFileMode mode)
     {
         if (OwnFile.Is(path) && Holds(path, content, mode))
@@ -51,11 +59,13 @@ internal static class AtomicFile
         return true;
     }
 
-    /// <summary>Writes a configuration file when its content differs; true when it did.</summary>
+    /// <summary>Writes a configuration file if its content or mode differs.</summary>
     /// <remarks>
-    /// Outside of the data directory the file keeps its mode. Debian's <c>psql</c>, for one, reads <c>postgresql.conf</c> as whatever user calls it.
+    /// A file outside the data directory keeps its mode, because other users may need to read it. For example, Debian's
+    /// <c>psql</c> wrapper reads <c>postgresql.conf</c> as the calling user.
     /// </remarks>
-    /// <param name="like">A file whose mode a new one gets.</param>
+    /// <param name="like">The file whose mode is used if <paramref name="path"/> does not exist yet.</param>
+    /// <returns>True if the file was written.</returns>
     public static bool WriteConfiguration(string path, string content, string dataDirectory, string? like = null)
     {
         if (IsBelow(path, dataDirectory))
@@ -68,15 +78,15 @@ internal static class AtomicFile
             return WriteThroughLink(path, content, OwnerOnly);
         }
 
-        // The file was only closed to others because it held a password.
+        // Ignore the mode of a file that contains a password: the mode was restricted only for that reason.
         var present = Array.Find([path, like], file => File.Exists(file) && !HoldsPassword(File.ReadAllText(file)));
         var mode = present is null ? null : UnixFile.Stat(present)?.Mode;
         return WriteThroughLink(path, content, mode ?? ModeForNew(path, dataDirectory));
     }
 
     /// <summary>
-    /// Configuration files may be links to another directory, and stay links. Only users who may change the server's
-    /// configuration anyway can create them.
+    /// Writes to the target of a symbolic link, so that a linked configuration file remains a link. This is safe
+    /// because only users who can change the server's configuration anyway can create such a link.
     /// </summary>
     private static bool WriteThroughLink(string path, string content, UnixFileMode mode)
     {
@@ -94,7 +104,8 @@ internal static class AtomicFile
         File.ReadAllText(path) == content && File.GetUnixFileMode(path) == mode;
 
     /// <summary>
-    /// The rules for clients may contain a password (<c>ldapbindpasswd</c>, <c>radiussecrets</c>). Debian also closes these files to others.
+    /// Denies other users access to <c>pg_hba.conf</c> and <c>pg_ident.conf</c>, as Debian does. Authentication rules
+    /// may contain a password (<c>ldapbindpasswd</c>, <c>radiussecrets</c>).
     /// </summary>
     private static UnixFileMode ModeForNew(string path, string dataDirectory) =>
         Path.GetFileName(path) is "pg_hba.conf" or "pg_ident.conf"
@@ -102,7 +113,8 @@ internal static class AtomicFile
             : ModeFor(path, dataDirectory);
 
     /// <summary>
-    /// The mode for a file in the data directory (0600, or 0640 where the group may read it) or outside (by the umask).
+    /// Returns the mode for a new file. Inside the data directory it is 0600, or 0640 if the directory allows group
+    /// access. Elsewhere it follows the umask.
     /// </summary>
     public static UnixFileMode ModeFor(string path, string dataDirectory)
     {
@@ -124,13 +136,13 @@ internal static class AtomicFile
     private static bool IsBelow(string path, string directory) =>
         Path.GetFullPath(path).StartsWith(directory + "/", StringComparison.Ordinal);
 
-    /// <summary>Such as the <c>sslpassword</c> in <c>primary_conninfo</c>.</summary>
+    /// <summary>Detects a password such as the <c>sslpassword</c> in <c>primary_conninfo</c>.</summary>
     private static bool HoldsPassword(string content) =>
         content.Contains("password=", StringComparison.OrdinalIgnoreCase);
 
     private static UnixFileMode Umask()
     {
-        // umask(2) can only be read by changing it, for all threads.
+        // umask(2) cannot read the mask without changing it for all threads, so use /proc.
         const string Field = "Umask:";
         foreach (var line in File.ReadLines("/proc/self/status"))
         {

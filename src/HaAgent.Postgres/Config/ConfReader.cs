@@ -3,28 +3,31 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>A line of a configuration file that sets something, and where it stands.</summary>
-/// <param name="Name">In lower case, as PostgreSQL understands it.</param>
+/// <summary>One assignment in a PostgreSQL configuration file, with its file name and line number.</summary>
+/// <param name="Name">The parameter name, converted to lower case as PostgreSQL does.</param>
 internal sealed record ConfSetting(string Name, string Value, string File, int Line)
 {
-    /// <summary>For the operator: which file and line to look at.</summary>
+    /// <summary>The file and line as the start of a message, for example <c>postgresql.conf, line 3,</c>.</summary>
     public string Place => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}, line {Line},");
 }
 
-/// <summary>Reads <c>postgresql.conf</c> and the files that it includes, as PostgreSQL does (<c>guc-file.l</c>).</summary>
+/// <summary>Parses <c>postgresql.conf</c> and its included files as PostgreSQL does (<c>guc-file.l</c>).</summary>
 /// <remarks>
-/// A running server shows the same in <c>pg_file_settings</c>. <c>postgres -C</c> shows one value per call, without file and line. But these
-/// values must be known before a start, and quickly.
+/// The agent needs these values quickly and before a start. <c>pg_file_settings</c> requires a running server, and
+/// <c>postgres -C</c> returns only one value per call, without file and line.
 /// </remarks>
 internal static partial class ConfReader
 {
     private const long MaxBytes = 64 << 20;
     private const int Deepest = 10;
 
-    /// <summary>All settings in the order in which they count: the last of a name is in force. Includes are among them.</summary>
-    /// <returns>Nothing for a file that is not there.</returns>
+    /// <summary>
+    /// Returns all settings, including the include directives, in the order in which PostgreSQL reads them. The last
+    /// assignment to a name takes effect.
+    /// </summary>
+    /// <returns>An empty list if the file does not exist.</returns>
     /// <exception cref="IOException">A file cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">A file may not be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to read a file was denied.</exception>
     public static List<ConfSetting> Read(string path)
     {
         var found = new List<ConfSetting>();
@@ -32,11 +35,13 @@ internal static partial class ConfReader
         return found;
     }
 
-    /// <summary>The setting of this name that is in force; null: the files do not set it.</summary>
+    /// <summary>Returns the last assignment to <paramref name="name"/>, or null if there is none.</summary>
     public static ConfSetting? InForce(this IEnumerable<ConfSetting> settings, string name) =>
         settings.LastOrDefault(setting => setting.Name == name);
 
-    /// <summary>The files or folders that an include names and that are not there, so that PostgreSQL would not start.</summary>
+    /// <summary>
+    /// Whether the setting includes a missing file or directory, which prevents PostgreSQL from starting.
+    /// </summary>
     public static bool IsBrokenInclude(this ConfSetting setting) =>
         setting.Name switch
         {
@@ -45,11 +50,11 @@ internal static partial class ConfReader
             _ => false,
         };
 
-    /// <summary>An include's path is relative to the file that it stands in.</summary>
+    /// <summary>Resolves the path of an include directive relative to the file that contains the directive.</summary>
     public static string Target(ConfSetting include) =>
-        Path.GetFullPath(include.Value, Path.GetDirectoryName(include.File)!); // the file's path is absolute
+        Path.GetFullPath(include.Value, Path.GetDirectoryName(include.File)!);
 
-    /// <summary>The settings of one file, without those of the files that it includes.</summary>
+    /// <summary>Parses one file without following its include directives.</summary>
     public static IEnumerable<ConfSetting> Parse(string path, string content) =>
         content
             .Split('\n')
@@ -63,7 +68,8 @@ internal static partial class ConfReader
             ));
 
     /// <summary>
-    /// Upper and lower case are the same, except for this one name, because PostgreSQL looks for it before it knows its parameters.
+    /// Parameter names are case-insensitive, except for <c>data_directory</c>: PostgreSQL searches for that exact
+    /// spelling before it processes the other parameters.
     /// </summary>
     private static string Name(string written) =>
         written.ToLowerInvariant() is var name && name == "data_directory" ? written : name;
@@ -115,7 +121,8 @@ internal static partial class ConfReader
         var text = new StringBuilder();
         for (var i = 1; i < value.Length - 1; i++)
         {
-            // A quote is doubled. After a backslash comes a letter for a line break and the like, an octal number, or the character itself.
+            // A quote is escaped by doubling it. A backslash is followed by an escape letter, an octal number, or a
+            // literal character.
             if (value[i] == '\\' && Octal().Match(value, i + 1) is { Success: true } octal)
             {
                 text.Append((char)Convert.ToInt32(octal.Value, 8));

@@ -3,10 +3,12 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>Lines of a file given in YAML: a list, or one text with line breaks.</summary>
+/// <summary>
+/// Reads a YAML setting that contains the lines of a file, either as a list or as one multi-line string.
+/// </summary>
 internal static class ConfigLines
 {
-    /// <summary>Null when the setting is absent or empty.</summary>
+    /// <summary>Returns the non-empty lines, or null if there are none.</summary>
     public static List<string>? Read(JsonNode? node)
     {
         IEnumerable<string?> entries = node is JsonArray list

@@ -1,15 +1,16 @@
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// Copies of the configuration files. They are kept beside the data, so that base backups contain them and lost files can be restored, and while
-/// a rewind runs. Blocks on disk.
+/// Keeps backups of the configuration files in the data directory, so that base backups include them and lost files can
+/// be restored. Also preserves the local configuration across a rewind. All methods perform blocking I/O.
 /// </summary>
-/// <param name="options">For names and paths, which no reload changes.</param>
+/// <param name="options">Supplies names and paths, which a reload never changes.</param>
 internal sealed class ConfigurationCopies(PostgresOptions options)
 {
     private string AutoConf => PostgresConfFile.AutoConf(options.DataDirectory);
 
-    /// <param name="remembered">What <see cref="Remember"/> has read.</param>
+    /// <summary>Writes the backups.</summary>
+    /// <param name="remembered">The result of <see cref="Remember"/>.</param>
     public void Save(Dictionary<string, string> remembered)
     {
         foreach (var (path, content) in remembered)
@@ -18,8 +19,11 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         }
     }
 
-    /// <summary>Restores the copy of <c>pg_hba.conf</c> that a server has last accepted.</summary>
-    /// <returns>False when there is no copy, or it is the same, or it is the file of initdb, which lets in everybody on this host.</returns>
+    /// <summary>Restores the last <c>pg_hba.conf</c> that the server accepted.</summary>
+    /// <returns>
+    /// False if the backup is missing, equals the current file, or was written by initdb, whose rules trust all local
+    /// connections.
+    /// </returns>
     public bool RestoreHba()
     {
         var backup = Backup("pg_hba.conf");
@@ -29,36 +33,28 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
             && WriteIfDifferent(Path.Combine(options.ConfigDirectory, "pg_hba.conf"), content);
     }
 
-    /// <summary>The copy of a file that somebody has deleted; null when there is none.</summary>
+    /// <summary>Returns the content of a file's backup, or null if there is no backup.</summary>
     public string? Find(string name) => File.Exists(Backup(name)) ? File.ReadAllText(Backup(name)) : null;
 
     /// <summary>
-    /// After initdb: writes its files, if the configuration has a folder of its own that is empty. After a base backup: writes the copies that
-    /// came with it.
+    /// Creates missing files in the configuration directory, from the backups in a base backup or from the files that
+    /// initdb wrote to the data directory.
     /// </summary>
-    /// <returns>What was written.</returns>
+    /// <returns>The paths of the created files.</returns>
     public List<string> RestoreMissing(PostgresEffectiveConfiguration configuration)
     {
         Directory.CreateDirectory(options.ConfigDirectory);
         DebianBoot.DisableForNew(options);
         var conf = Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
-        var hasOwn = File.Exists(conf) && !PostgresConfFile.IsGenerated(File.ReadAllText(conf)); // it becomes the base file
+        // An existing file that the agent did not generate will become the base file.
+        var hasOwn = File.Exists(conf) && !PostgresConfFile.IsGenerated(File.ReadAllText(conf));
         var written = new List<string>();
         foreach (var name in Names(configuration))
         {
             var target = Path.Combine(options.ConfigDirectory, name);
-            var made = Path.Combine(options.DataDirectory, name);
-            var content = Find(name)
-                ?? (
-                    File.Exists(made) ? File.ReadAllText(made)
-                    : name == "pg_ident.conf" ? ""
-                    : null
-                );
-            if (
-                !File.Exists(target)
-                && content is not null
-                && !(hasOwn && name.EndsWith(".base.conf", StringComparison.Ordinal))
-            )
+            var content = Find(name) ?? ReadInitialContent(name);
+            var isReplacedByOperatorFile = hasOwn && name.EndsWith(".base.conf", StringComparison.Ordinal);
+            if (!File.Exists(target) && content is not null && !isReplacedByOperatorFile)
             {
                 WriteIfDifferent(target, content);
                 written.Add(target);
@@ -68,8 +64,10 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         return written;
     }
 
-    /// <summary>After a base backup: restores missing files, and disables settings that are only for the other member.</summary>
-    /// <param name="warn">Told which settings do not apply any more.</param>
+    /// <summary>
+    /// Restores missing files after a base backup, and comments out settings that apply only to the source host.
+    /// </summary>
+    /// <param name="warn">Receives a message about the settings that no longer apply.</param>
     public void TakeOverCopied(PostgresEffectiveConfiguration configuration, Action<string> warn)
     {
         var restored = RestoreMissing(configuration);
@@ -83,9 +81,9 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         {
             var files = foreign.GroupBy(setting => setting.File, setting => $"{setting.Name} = '{setting.Value}'");
             warn(
-                "Settings that hold on the machine of the other member came with the copy and were commented out: "
+                "Settings specific to the source host came with the base backup and were commented out: "
                     + string.Join("; ", files.Select(file => $"in {file.Key} {string.Join(", ", file)}"))
-                    + ". What all members are to have belongs in postgresql.parameters"
+                    + ". Put settings for all members in postgresql.parameters"
             );
         }
 
@@ -97,14 +95,17 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         bool HasCome(ConfSetting setting) => IsBesideData(setting.File) || restored.Contains(setting.File);
     }
 
-    /// <summary>The content of the configuration files by path, to keep copies of them.</summary>
+    /// <summary>Returns the content of the configuration files, keyed by path.</summary>
     public Dictionary<string, string> Remember(PostgresEffectiveConfiguration configuration) =>
         Names(configuration)
             .Select(name => Path.Combine(options.ConfigDirectory, name))
             .Where(File.Exists)
             .ToDictionary(path => path, File.ReadAllText);
 
-    /// <summary>The same for other files that configure this member and that a rewind would replace by the leader's.</summary>
+    /// <summary>
+    /// Like <see cref="Remember"/>, but also reads included files and <c>postgresql.auto.conf</c>, which a rewind would
+    /// replace with the leader's versions.
+    /// </summary>
     public Dictionary<string, string> RememberForRewind(PostgresEffectiveConfiguration configuration)
     {
         var remembered = Remember(configuration);
@@ -123,14 +124,18 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
         return remembered;
     }
 
-    /// <summary>After a rewind: restores this member's files, and keeps the ALTER SYSTEM settings of the leader that are for all members.</summary>
+    /// <summary>
+    /// Restores this member's files after a rewind. The leader's ALTER SYSTEM settings are kept, except for paths and
+    /// addresses.
+    /// </summary>
     public void PutBack(Dictionary<string, string> remembered)
     {
         foreach (var (path, content) in remembered)
         {
             if (path != AutoConf)
             {
-                Directory.CreateDirectory(Path.GetDirectoryName(path)!); // a rewind may have removed it; the path is absolute
+                // The rewind may have removed the directory.
+                Directory.CreateDirectory(Path.GetDirectoryName(path)!);
                 WriteIfDifferent(path, content);
             }
         }
@@ -156,8 +161,9 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
     }
 
     /// <summary>
-    /// Creates folders such as Debian's <c>conf.d</c>. They are below <c>config_dir</c> and so are not copied. Without the folder, the line that
-    /// includes it would be commented out, and files that an operator puts there later would have no effect.
+    /// Creates included directories such as Debian's <c>conf.d</c>, which are below <c>config_dir</c> and therefore not
+    /// part of a base backup. Otherwise the include directive would be commented out, and files added later would have
+    /// no effect.
     /// </summary>
     private void CreateIncludedFolders(List<ConfSetting> copied, Action<string> warn)
     {
@@ -171,10 +177,22 @@ internal sealed class ConfigurationCopies(PostgresOptions options)
             {
                 Directory.CreateDirectory(folder);
                 warn(
-                    $"{folder} was created and is empty: the files in the other member's folder do not come with the copy. Put those that are to hold here into it"
+                    $"{folder} was created and is empty: a base backup does not contain the files of this directory. "
+                        + "Copy the files that this member needs into it"
                 );
             }
         }
+    }
+
+    private string? ReadInitialContent(string name)
+    {
+        var path = Path.Combine(options.DataDirectory, name);
+        if (File.Exists(path))
+        {
+            return File.ReadAllText(path);
+        }
+
+        return name == "pg_ident.conf" ? "" : null;
     }
 
     private static IEnumerable<string> Names(PostgresEffectiveConfiguration configuration) =>

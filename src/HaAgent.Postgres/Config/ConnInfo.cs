@@ -4,10 +4,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>A libpq connection string in key=value form.</summary>
+/// <summary>Builds libpq connection strings in keyword/value form.</summary>
 internal static class ConnInfo
 {
-    /// <summary>The order in which keys are written; what is not here is not written.</summary>
+    /// <summary>The keywords that are written, in output order. All others are omitted.</summary>
     private static readonly string[] Order =
     [
         "dbname",
@@ -36,7 +36,8 @@ internal static class ConnInfo
     ];
 
     /// <summary>
-    /// To another server, as <paramref name="user"/>. Never holds a password: that is in the password file.
+    /// Returns the keywords for connecting to <paramref name="target"/> as <paramref name="user"/>. The password is
+    /// never included, because it is in the password file.
     /// </summary>
     public static Dictionary<string, string> To(
         UpstreamAddress target,
@@ -70,7 +71,7 @@ internal static class ConnInfo
             keys.Remove("sslcrldir");
         }
 
-        // libpq refuses a direct start of TLS if it may have to continue without TLS.
+        // libpq rejects sslnegotiation=direct if sslmode allows a fallback to plain text.
         var isDirect = keys["sslnegotiation"] == "direct";
         if (
             !version.Has(PostgresCapability.SslNegotiation)
@@ -83,14 +84,17 @@ internal static class ConnInfo
         return keys;
     }
 
-    /// <summary>For a program that is started: splits the settings into a command line, which everybody can read, and an environment.</summary>
-    /// <param name="passFile">Holds the password. Other secrets go into a service file beside it.</param>
+    /// <summary>
+    /// Splits the keywords into a connection string for the command line, which all users can see, and environment
+    /// variables that point to the secrets.
+    /// </summary>
+    /// <param name="passFile">The password file. <c>sslpassword</c> is written to a service file next to it.</param>
     public static (string Text, Dictionary<string, string> Environment) ForTool(
         Dictionary<string, string> keys,
         string passFile
     )
     {
-        // A lost host sends nothing, and with the kernel's default settings the tool would wait two hours for it.
+        // With the kernel's default keepalive settings, the tool would wait two hours for a lost host.
         (keys["keepalives_idle"], keys["keepalives_interval"], keys["keepalives_count"]) = ("10", "5", "3");
         var environment = new Dictionary<string, string> { ["PGPASSFILE"] = passFile };
         if (!keys.Remove("sslpassword", out var secret))
@@ -119,8 +123,8 @@ internal static class ConnInfo
     }
 
     /// <summary>
-    /// Backslashes before quotes, backslashes and blanks. An empty value needs quotes, or libpq takes the next word for
-    /// it.
+    /// Escapes quotes, backslashes and white space. An empty value must be quoted, or libpq would use the next keyword
+    /// as the value.
     /// </summary>
     private static string Quoted(string value)
     {
@@ -144,14 +148,16 @@ internal static class ConnInfo
     }
 }
 
-/// <summary>Where another server listens, from its <c>conn_url</c>: <c>postgres://host:port/database</c>.</summary>
+/// <summary>
+/// The address of another server, parsed from its <c>conn_url</c> (<c>postgres://host:port/database</c>).
+/// </summary>
 internal sealed record UpstreamAddress(string Host, int Port, string? Database)
 {
     private const int DefaultPort = 5432;
 
     public static bool TryParse(string? url, out UpstreamAddress address)
     {
-        address = new("", 0, null);
+        address = new UpstreamAddress("", Port: 0, Database: null);
         var schemeEnd = url?.IndexOf("://", StringComparison.Ordinal) ?? -1;
         if (schemeEnd < 0 || url![..schemeEnd] is not ("postgres" or "postgresql"))
         {

@@ -43,8 +43,11 @@ internal static class ControlledParameters
     public static bool IsOnCommandLine(string name) =>
         name is "listen_addresses" or "port" or "cluster_name" || Find(name) is { OnCommandLine: true };
 
-    /// <summary>Such a setting decides which server is started. As a parameter it could only select the wrong one.</summary>
-    /// <returns>Null: the parameter is the operator's to set.</returns>
+    /// <summary>
+    /// Returns the agent setting that replaces a parameter. Such parameters select which server is started, so setting
+    /// them directly could only select the wrong one.
+    /// </summary>
+    /// <returns>Null if the operator may set the parameter.</returns>
     public static string? SettingInPlaceOf(string parameter) =>
         parameter.ToLowerInvariant() switch
         {
@@ -56,9 +59,7 @@ internal static class ControlledParameters
     public static IEnumerable<KeyValuePair<string, string>> Defaults =>
         All.Select(controlled => new KeyValuePair<string, string>(controlled.Name, controlled.Default));
 
-    /// <summary>
-    /// The value to use for a given one: itself in the server's spelling, or the default with a warning.
-    /// </summary>
+    /// <summary>Returns the normalized value. For an invalid value, warns and returns the default.</summary>
     public static string Accept(string name, string value, Action<string> warn)
     {
         var controlled = Find(name)
@@ -73,7 +74,8 @@ internal static class ControlledParameters
     }
 
     /// <summary>
-    /// <c>wal_keep_segments</c> of old configurations, as the <c>wal_keep_size</c> of today; null when it is no number.
+    /// Converts the obsolete <c>wal_keep_segments</c> to a <c>wal_keep_size</c>. Returns null if the value is not a
+    /// positive integer.
     /// </summary>
     public static string? SizeOfSegments(string segments)
     {

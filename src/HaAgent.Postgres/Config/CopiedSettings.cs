@@ -3,11 +3,12 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// Settings that are right for one machine only, in files that a base backup or a rewind has copied from another member. They are commented out.
+/// Finds and comments out host-specific settings in files that a base backup or a rewind copied from another member.
 /// </summary>
 /// <remarks>
-/// Otherwise <c>data_directory</c> would start the wrong server, <c>hba_file</c> would let in other clients than configured, and an
-/// <c>include_dir</c> that is missing here would prevent the start. All other settings stay, because they belong to the cluster.
+/// A copied <c>data_directory</c> would start the wrong server, a copied <c>hba_file</c> would apply the wrong
+/// authentication rules, and a missing <c>include_dir</c> would prevent the start. All other settings belong to the
+/// cluster and are kept.
 /// </remarks>
 internal static class CopiedSettings
 {
@@ -15,7 +16,7 @@ internal static class CopiedSettings
 
     private const string Mark = "# (of the member that this was copied from) ";
 
-    /// <summary>The agent sets the addresses and the places of files itself.</summary>
+    /// <summary>Addresses and file locations, which the agent sets itself.</summary>
     private static readonly string[] Always =
     [
         "data_directory",
@@ -27,12 +28,12 @@ internal static class CopiedSettings
         "port",
     ];
 
-    /// <summary>Names a place on this machine, which may be missing.</summary>
+    /// <summary>Whether the setting is an address or a path, which may differ between hosts.</summary>
     public static bool NamesAPlace(ConfSetting setting) =>
         Array.IndexOf(Always, setting.Name) >= 0 || setting.Name == SocketDirectories.Parameter;
 
-    /// <summary>Is right only on the machine for which it was written.</summary>
-    /// <param name="dataDirectory">A relative socket directory lies below it.</param>
+    /// <summary>Whether the setting is valid only on the host for which it was written.</summary>
+    /// <param name="dataDirectory">The base for relative socket directories.</param>
     public static bool IsOfOneMachine(ConfSetting setting, string dataDirectory) =>
         Array.IndexOf(Always, setting.Name) >= 0
         || setting.IsBrokenInclude()
@@ -43,14 +44,14 @@ internal static class CopiedSettings
                 .Any(folder => folder[0] != '@' && !UnixFile.IsWritable(Path.GetFullPath(folder, dataDirectory)))
         );
 
-    /// <summary>
-    /// Certificates outside of the data directory are not copied, and PostgreSQL does not start without them. But a server without TLS would be
-    /// useless if clients demand it. So the settings stay, and the log tells the operator.
-    /// </summary>
-    /// <param name="conf">Of <c>postgresql.base.conf</c> and what it includes.</param>
-    /// <param name="auto">Of <c>postgresql.auto.conf</c>, which is above all others.</param>
-    /// <param name="parameters">What the agent sets, above <paramref name="conf"/>.</param>
-    /// <returns>A sentence for each that is missing.</returns>
+    /// <summary>Returns a warning for each configured TLS file that does not exist on this host.</summary>
+    /// <remarks>
+    /// Certificates outside the data directory are not copied, and PostgreSQL does not start without them. The settings
+    /// are kept anyway, because a server without TLS is useless to clients that require it.
+    /// </remarks>
+    /// <param name="conf">The settings of <c>postgresql.base.conf</c> and its included files.</param>
+    /// <param name="auto">The settings of <c>postgresql.auto.conf</c>, which override all others.</param>
+    /// <param name="parameters">The parameters that the agent sets, which override <paramref name="conf"/>.</param>
     public static IEnumerable<string> MissingTlsFiles(
         IReadOnlyCollection<ConfSetting> conf,
         IReadOnlyCollection<ConfSetting> auto,
@@ -76,7 +77,7 @@ internal static class CopiedSettings
             );
     }
 
-    /// <summary>Comments the lines out, each in its file.</summary>
+    /// <summary>Comments out the line of each setting in its file.</summary>
     /// <exception cref="IOException">A file cannot be written.</exception>
     public static void CommentOut(IEnumerable<ConfSetting> settings, string dataDirectory)
     {

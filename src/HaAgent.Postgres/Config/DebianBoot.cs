@@ -4,8 +4,9 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// Keeps Debian from starting the server itself. At boot its tools start every cluster in <c>/etc/postgresql/VERSION/NAME</c> whose <c>start.conf</c>
-/// says <c>auto</c> or is missing: an old primary would be writable beside the new one.
+/// Prevents Debian from starting the server at boot. Debian starts every cluster in <c>/etc/postgresql/VERSION/NAME</c>
+/// whose <c>start.conf</c> is missing or contains <c>auto</c>, so a former primary could become writable alongside the
+/// new primary.
 /// </summary>
 internal static class DebianBoot
 {
@@ -19,11 +20,14 @@ internal static class DebianBoot
 
         """;
 
-    /// <summary>pg_lsclusters, run by whatever user, ends with an error when it cannot read the file.</summary>
+    /// <summary><c>pg_lsclusters</c> fails for any user who cannot read <c>start.conf</c>.</summary>
     private const UnixFileMode ForAll =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <summary>For a new folder of the agent. An existing folder was made by somebody who may have decided differently.</summary>
+    /// <summary>
+    /// Writes <c>start.conf</c> in a new configuration directory. An existing configuration is left unchanged, because
+    /// the operator may have chosen its start mode deliberately.
+    /// </summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public static void DisableForNew(PostgresOptions options)
     {
@@ -34,8 +38,8 @@ internal static class DebianBoot
         }
     }
 
-    /// <summary>A warning for the operator about an existing configuration; null: Debian does not start the server.</summary>
-    /// <param name="clusters">Another folder than Debian's, for tests.</param>
+    /// <summary>Returns a warning if Debian would start the server at boot, otherwise null.</summary>
+    /// <param name="clusters">Overrides Debian's directory in tests.</param>
     public static string? FindRisk(PostgresOptions options, string clusters = Clusters)
     {
         var file = FileOf(options);
@@ -44,7 +48,7 @@ internal static class DebianBoot
             return null;
         }
 
-        // Other systems may have folders like these too. There a missing file means nothing.
+        // Other systems may use the same directory layout. Outside Debian's directory, a missing file is harmless.
         var exists = File.Exists(file);
         if (
             exists
@@ -55,8 +59,9 @@ internal static class DebianBoot
             return null;
         }
 
-        return $"{file} {(exists ? "says 'auto'" : "is missing")}, so Debian starts this server at boot without asking the agent. After a failover an old "
-            + $"primary would take writes beside the new one. Run: echo disabled | sudo tee {ShellWords.Quote(file)}";
+        var state = exists ? "says 'auto'" : "is missing";
+        return $"{file} {state}, so Debian starts this server at boot without the agent. After a failover an old "
+            + $"primary would accept writes alongside the new one. Run: echo disabled | sudo tee {ShellWords.Quote(file)}";
     }
 
     private static bool HasDebiansShape(PostgresOptions options) =>
@@ -69,7 +74,7 @@ internal static class DebianBoot
         )
         && major is >= PostgresVersion.OldestMajor and <= PostgresVersion.NewestMajor;
 
-    /// <summary>The first line that holds more than a comment, as Debian's tools read it.</summary>
+    /// <summary>Returns the first line that is not blank or a comment, as Debian's tools do.</summary>
     private static string ModeIn(string file) =>
         UnixFile.IsReadable(file)
             ? File.ReadLines(file)
@@ -79,7 +84,7 @@ internal static class DebianBoot
 
     private static string FileOf(PostgresOptions options) => Path.Combine(options.ConfigDirectory, "start.conf");
 
-    /// <summary>Debian recognises a cluster by this file, even if the agent's file has another name.</summary>
+    /// <summary>Debian recognizes a cluster by this file, even if the agent's file has another name.</summary>
     private static string ConfigurationOf(PostgresOptions options) =>
         Path.Combine(options.ConfigDirectory, "postgresql.conf");
 }

@@ -4,16 +4,18 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// The last dynamic configuration that was accepted, kept in the data directory for a start without the store.
+/// Caches the last accepted dynamic configuration in the data directory, for starts while the DCS is unavailable.
 /// </summary>
 /// <remarks>
-/// It has the same name as Patroni's file, so that a node can change between the two. Blocks on the data directory's disk.
+/// The file name is the same as Patroni's, so that a node can switch between the two agents. All methods perform
+/// blocking I/O.
 /// </remarks>
 public static class DynamicConfigurationCache
 {
     private const string FileName = "patroni.dynamic.json";
 
-    /// <returns>Null when there is none, or none that can be read as an object.</returns>
+    /// <summary>Reads the cached configuration.</summary>
+    /// <returns>Null if the file is missing, unreadable, or not a JSON object.</returns>
     public static JsonObject? Read(string dataDirectory)
     {
         try
@@ -27,8 +29,8 @@ public static class DynamicConfigurationCache
         }
     }
 
-    /// <summary>Replaces the file as a whole when it differs: a reader sees the old one or the new one.</summary>
-    /// <returns>Null, or why it could not be written; the next change tries again.</returns>
+    /// <summary>Replaces the file atomically if its content differs.</summary>
+    /// <returns>Null on success, otherwise an error message. The next configuration change retries the write.</returns>
     public static string? Write(string dataDirectory, JsonObject dynamicConfig)
     {
         var path = Path.Combine(dataDirectory, FileName);

@@ -4,13 +4,16 @@ using System.Text;
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// A short text that the file system keeps with a folder itself (xattr(7)). It survives a reboot, and the removal of the folder's content.
+/// Stores a short text in an extended attribute of a directory (xattr(7)). The attribute survives a reboot and the
+/// removal of the directory's contents.
 /// </summary>
 internal static unsafe partial class FolderAttribute
 {
     private const int Longest = 4096;
 
-    /// <returns>Null when there is none, or the file system keeps none.</returns>
+    /// <summary>
+    /// Returns the value, or null if the attribute is not set or the file system does not support it.
+    /// </summary>
     public static string? Read(string folder, string name)
     {
         var buffer = stackalloc byte[Longest];
@@ -18,8 +21,10 @@ internal static unsafe partial class FolderAttribute
         return length < 0 ? null : Encoding.UTF8.GetString(buffer, (int)length);
     }
 
-    /// <summary>Does nothing where the folder is missing, or the file system keeps no attributes.</summary>
-    /// <exception cref="IOException">It could not be written to disk.</exception>
+    /// <summary>
+    /// Sets the attribute. Does nothing if the directory is missing or the file system has no extended attributes.
+    /// </summary>
+    /// <exception cref="IOException">The directory could not be fsynced.</exception>
     public static void Write(string folder, string name, string text)
     {
         var bytes = Encoding.UTF8.GetBytes(text);

@@ -4,12 +4,14 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// Command-line options given in YAML: a map, or a list of names and one-pair maps. They become <c>--name</c> or
-/// <c>--name=value</c>.
+/// Converts options given in YAML to <c>--name</c> and <c>--name=value</c> arguments. The YAML is either a map, or a
+/// list of names and single-entry maps.
 /// </summary>
 internal static class OptionList
 {
-    /// <param name="refuse">Told the name (or the shape) of each option that is not taken, and why.</param>
+    /// <summary>Returns the arguments for all valid options.</summary>
+    /// <param name="objection">Given a name and a value, returns why the option is not allowed, or null.</param>
+    /// <param name="refuse">Receives the name (or the JSON text) of each rejected option, and the reason.</param>
     public static List<string> Read(
         JsonNode? node,
         Func<string, string?, string?> objection,

@@ -5,8 +5,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
 
-/// <param name="Type"><c>bool integer real string enum</c>.</param>
-/// <param name="Unit">Base unit such as <c>8kB</c>; null: none.</param>
+/// <summary>The definition of a server parameter, as in <c>pg_settings</c>.</summary>
+/// <param name="Type">One of <c>bool</c>, <c>integer</c>, <c>real</c>, <c>string</c> and <c>enum</c>.</param>
+/// <param name="Unit">The base unit, such as <c>8kB</c>, or null if the parameter has none.</param>
 internal sealed record ParameterRow(
     string Name,
     string Type,
@@ -18,15 +19,16 @@ internal sealed record ParameterRow(
 );
 
 /// <summary>
-/// What the local server knows about its parameters, so that its files never contain a value that it would refuse.
+/// The parameter definitions of the local server, used to keep invalid values out of its configuration files.
 /// </summary>
 /// <remarks>
-/// From <c>pg_settings</c> after a server has answered (kept in a file beside it), otherwise from <c>postgres --describe-config</c>. That has no
-/// units and no lists of values, and leaves some parameters out. So then a value is checked only where that is safe.
+/// A complete catalog comes from <c>pg_settings</c> and is cached in a file. Until a server has run, the catalog comes
+/// from <c>postgres --describe-config</c>, which omits units, enum values and some parameters. Such an incomplete
+/// catalog checks only what it can check safely.
 /// </remarks>
 internal sealed class ParameterCatalog : IParameterCatalog
 {
-    /// <summary>Valid, but not listed by <c>--describe-config</c>.</summary>
+    /// <summary>Valid parameters that <c>--describe-config</c> does not list.</summary>
     private static readonly HashSet<string> Unlisted = new(
         (
             "allow_in_place_tablespaces allow_system_table_mods application_name backtrace_functions config_file debug_discard_caches "
@@ -46,20 +48,23 @@ internal sealed class ParameterCatalog : IParameterCatalog
         IsComplete = isComplete;
     }
 
-    /// <summary>Knows nothing: everything passes.</summary>
+    /// <summary>A catalog without definitions, which accepts every parameter.</summary>
     public static readonly ParameterCatalog Nothing = new(
         ImmutableDictionary<string, ParameterRow>.Empty,
         isComplete: false
     );
 
-    /// <summary>Made from <c>pg_settings</c>.</summary>
+    /// <summary>Whether the catalog was read from <c>pg_settings</c>.</summary>
     public bool IsComplete { get; }
 
     public ParameterRow? Find(string name) => _rows.GetValueOrDefault(name);
 
     public bool Contains(string name) => _rows.ContainsKey(name);
 
-    /// <summary>Rules out what <see cref="Transform"/> would drop or clamp. Needs a complete catalog.</summary>
+    /// <summary>
+    /// Checks for a value that <see cref="Transform"/> would drop or clamp. Requires a complete catalog.
+    /// </summary>
+    /// <returns>The reason why the value is invalid, or null if it is valid.</returns>
     public string? Check(string name, JsonNode value)
     {
         // The agent has its own, stricter limits for these, and translates their old names and values.
@@ -89,7 +94,8 @@ internal sealed class ParameterCatalog : IParameterCatalog
     public static ParameterCatalog FromServer(IEnumerable<ParameterRow> rows) => new(Index(rows), isComplete: true);
 
     /// <summary>
-    /// Nine fields separated by tabs: name, context, group, type, default, minimum, maximum, two descriptions.
+    /// Parses the output of <c>postgres --describe-config</c>. Each line has nine tab-separated fields: name, context,
+    /// group, type, default, minimum, maximum, and two descriptions.
     /// </summary>
     public static ParameterCatalog FromDescription(string output)
     {
@@ -100,18 +106,18 @@ internal sealed class ParameterCatalog : IParameterCatalog
             select new ParameterRow(
                 fields[0],
                 fields[3] == "BOOLEAN" ? "bool" : fields[3].ToLowerInvariant(),
-                null,
+                Unit: null,
                 NullIfEmpty(fields[5]),
                 NullIfEmpty(fields[6]),
-                [],
+                Values: [],
                 fields[1]
             );
         var index = Index(rows);
         return index.IsEmpty ? Nothing : new(index, isComplete: false);
     }
 
-    /// <summary>The parameters that this server takes, changed where it would refuse them.</summary>
-    /// <param name="warn">Told each change, in Patroni's words.</param>
+    /// <summary>Returns the parameters with invalid entries removed and out-of-range numbers clamped.</summary>
+    /// <param name="warn">Receives a message for each change, worded as in Patroni.</param>
     public SortedDictionary<string, string> Transform(
         IReadOnlyDictionary<string, string> parameters,
         Action<string> warn
@@ -123,7 +129,7 @@ internal sealed class ParameterCatalog : IParameterCatalog
             if (!PostgresConfFile.IsName(name) || value.Contains('\0', StringComparison.Ordinal))
             {
                 warn(
-                    $"Removing unexpected parameter={name} from the config: its name or value cannot stand in postgresql.conf"
+                    $"Removing unexpected parameter={name} from the config: its name or value is not valid in postgresql.conf"
                 );
             }
             else if (RecoveryParameters.Contains(name))
@@ -139,7 +145,7 @@ internal sealed class ParameterCatalog : IParameterCatalog
         return result;
     }
 
-    /// <summary>For the file that keeps it until the server can be asked again.</summary>
+    /// <summary>Serializes the catalog for the cache file.</summary>
     public string ToJson(string key)
     {
         var rows = new JsonArray();
@@ -162,8 +168,9 @@ internal sealed class ParameterCatalog : IParameterCatalog
         return new JsonObject { ["key"] = key, ["rows"] = rows }.ToJsonString();
     }
 
-    /// <summary>Null when it was kept for another version, or is damaged.</summary>
-    /// <param name="key">Null accepts any version.</param>
+    /// <summary>Parses the cache file.</summary>
+    /// <param name="key">The required server version, or null to accept any version.</param>
+    /// <returns>Null if the file is corrupt or belongs to another version.</returns>
     public static ParameterCatalog? FromJson(string json, string? key)
     {
         if (
@@ -194,7 +201,8 @@ internal sealed class ParameterCatalog : IParameterCatalog
     {
         if (name.Contains('.', StringComparison.Ordinal) || _rows.IsEmpty)
         {
-            return value; // an extension's, never validated; or nothing is known at all
+            // Extension parameters are never validated, and an empty catalog cannot validate anything.
+            return value;
         }
 
         if (Find(name) is not { } row)
@@ -204,21 +212,20 @@ internal sealed class ParameterCatalog : IParameterCatalog
                 return value;
             }
 
-            // It may be a misspelt archive_command.
+            // The parameter may be a misspelled archive_command, so mask the value as a command.
             var shown = SecretMask.Command(SecretMask.Parameter(name, value));
             warn($"Removing unexpected parameter={name} value={shown} from the config");
             return null;
         }
 
-        return row.Context == "internal"
-            ? Removed("internal", row, value, warn)
-            : row.Type switch
-            {
-                "bool" => ValueParsers.Bool(value) is null ? Removed("bool", row, value, warn) : value,
-                "enum" when IsComplete => IsAmong(row, value) ? value : Removed("enum", row, value, warn),
-                "integer" or "real" when IsComplete => Clamped(row, value, warn),
-                _ => value,
-            };
+        return row switch
+        {
+            { Context: "internal" } => Removed("internal", row, value, warn),
+            { Type: "bool" } when ValueParsers.Bool(value) is null => Removed("bool", row, value, warn),
+            { Type: "enum" } when IsComplete && !IsAmong(row, value) => Removed("enum", row, value, warn),
+            { Type: "integer" or "real" } when IsComplete => Clamped(row, value, warn),
+            _ => value,
+        };
     }
 
     private static bool IsAmong(ParameterRow row, string value)

@@ -4,11 +4,12 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// Keeps the catalogue of parameters: from the server when it answers, otherwise from the file, otherwise the incomplete one.
+/// Provides the <see cref="ParameterCatalog"/>: from the running server if possible, otherwise from the cache file,
+/// otherwise from <c>postgres --describe-config</c>.
 /// </summary>
 /// <remarks>
-/// Each catalogue is kept for one version. The program on disk may be newer than the running server, because an upgrade of the package replaces
-/// only the program.
+/// Each catalog belongs to one server version. After a package upgrade, the executable on disk may be newer than the
+/// running server.
 /// </remarks>
 internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirectory)
 {
@@ -25,18 +26,18 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
     {
         try
         {
-            _complete = ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile).ConfigureAwait(false), null);
+            _complete = ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile), key: null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The server is asked when it runs.
+            // The catalog will be read from the server once it is running.
         }
     }
 
-    /// <summary>For a server that is to be started from the program on disk.</summary>
+    /// <summary>Returns the catalog for a server that will be started from the installed executable.</summary>
     public async Task<ParameterCatalog> OfInstalledAsync(CancellationToken stop)
     {
-        if (await binary.AskAsync(stop).ConfigureAwait(false) is not { } installed)
+        if (await binary.AskAsync(stop) is not { } installed)
         {
             return ParameterCatalog.Nothing;
         }
@@ -47,26 +48,23 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
         }
 
         var kept = File.Exists(CacheFile)
-            ? ParameterCatalog.FromJson(
-                await File.ReadAllTextAsync(CacheFile, stop).ConfigureAwait(false),
-                installed.VersionText
-            )
+            ? ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile, stop), installed.VersionText)
             : null;
-        var catalog = kept ?? await binary.DescribeAsync(stop).ConfigureAwait(false);
+        var catalog = kept ?? await binary.DescribeAsync(stop);
         _known = new(installed.VersionText, catalog);
         return catalog;
     }
 
-    /// <summary>For the server that runs, from itself. Its answer is kept for starts to come.</summary>
+    /// <summary>Reads the catalog from the running server and caches it for later starts.</summary>
     public async Task<ParameterCatalog> OfRunningAsync(SqlSession session)
     {
-        var version = (string)(await session.QueryAsync(PostgresQueries.Version).ConfigureAwait(false))[0][0]!; // always one row
+        var version = (string)(await session.QueryAsync(PostgresQueries.Version))[0][0]!;
         if (_known is { Catalog.IsComplete: true } known && known.Version == version)
         {
             return _complete = known.Catalog;
         }
 
-        var rows = await session.QueryAsync(PostgresQueries.Parameters).ConfigureAwait(false);
+        var rows = await session.QueryAsync(PostgresQueries.Parameters);
         var catalog = ParameterCatalog.FromServer(
             rows.Select(row => new ParameterRow(
                 (string)row[0]!, // name, vartype and context are never null
@@ -86,7 +84,7 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The file only saves a question later, so a full disk is no problem here. It is reported where it matters.
+            // The cache is only an optimization. A full disk is reported by the writes that matter.
         }
 
         return catalog;

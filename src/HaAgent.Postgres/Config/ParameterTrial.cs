@@ -4,25 +4,33 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>Lets the installed server program check parameters before a server depends on them.</summary>
+/// <summary>
+/// Validates parameters with the installed <c>postgres</c> executable before they are written to the server's files.
+/// </summary>
 /// <remarks>
-/// <c>postgres -C</c> reads a configuration file as a start does, prints one parameter and ends. That takes some 20 ms. Our parameters are read
-/// in a directory of their own, so that a mistake in <c>postgresql.auto.conf</c> or in the base file is not blamed on them.
+/// <c>postgres -C</c> reads a configuration file as a start would, prints one parameter, and exits in about 20 ms. The
+/// parameters are checked in a temporary directory, so that errors in <c>postgresql.auto.conf</c> or in the base file
+/// are not attributed to them.
 /// </remarks>
-/// <param name="warn">Told when the check gave no result.</param>
+/// <param name="warn">Receives a message if the check is inconclusive.</param>
 internal sealed partial class ParameterTrial(
     ProcessRunner runner,
     Func<PostgresEffectiveConfiguration> configuration,
     Action<string> warn
 )
 {
-    /// <summary>A start after a crash waits for it, and so does a session with the server that runs.</summary>
+    /// <summary>
+    /// Kept short, because a restart after a crash or an open SQL session may be waiting for the check.
+    /// </summary>
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(3);
 
-    /// <summary>An unknown name hides wrong values, so a second check may be necessary, and a last one to confirm that the rest is valid.</summary>
+    /// <summary>
+    /// An unknown name hides invalid values, so a second run may be needed, and a third to confirm that the remaining
+    /// parameters are valid.
+    /// </summary>
     private const int Looks = 3;
 
-    /// <summary>Makes it write its messages in English and to us, whatever the file says.</summary>
+    /// <summary>Forces English messages on standard error, regardless of the file's settings.</summary>
     private static readonly string[] Speak =
     [
         "--log_min_messages=log",
@@ -33,18 +41,23 @@ internal sealed partial class ParameterTrial(
 
     private volatile Verdict? _last;
 
-    /// <summary>Check again next time: a file or a library on which a value depends may be there by then.</summary>
+    /// <summary>
+    /// Discards the cached result. A file or library that a value depends on may have been installed since.
+    /// </summary>
     public void Forget() => _last = null;
 
-    /// <param name="program">The installed one.</param>
-    /// <returns>The names among <paramref name="parameters"/> that it refuses; none when it could not be asked.</returns>
+    /// <summary>
+    /// Returns the names among <paramref name="parameters"/> that PostgreSQL rejects. The result is empty if the check
+    /// could not be run.
+    /// </summary>
+    /// <param name="program">The installed <c>postgres</c> executable.</param>
     public async Task<ImmutableHashSet<string>> RefusedAsync(
         ServerBinary.Known program,
         IReadOnlyDictionary<string, string> parameters,
         CancellationToken stop
     )
     {
-        // It would lead the program to the real data directory, and to the files there.
+        // data_directory would make postgres read the files of the real data directory.
         parameters = parameters
             .Where(pair => !pair.Key.Equals("data_directory", StringComparison.OrdinalIgnoreCase))
             .ToDictionary(StringComparer.OrdinalIgnoreCase);
@@ -65,7 +78,7 @@ internal sealed partial class ParameterTrial(
                     var left = parameters
                         .Where(pair => !refused.Contains(pair.Key))
                         .ToDictionary(StringComparer.OrdinalIgnoreCase);
-                    var result = await ReadAsync(directory, left, stop).ConfigureAwait(false);
+                    var result = await ReadAsync(directory, left, stop);
                     if (result.Succeeded)
                     {
                         _last = new(program, text, refused);
@@ -75,9 +88,9 @@ internal sealed partial class ParameterTrial(
                     var named = Named(result.Error).Where(left.ContainsKey).ToList();
                     if (named.Count == 0)
                     {
-                        // Another try would end in the same way, and a start may be waiting.
+                        // Another run would fail in the same way, and a start may be waiting.
                         warn(
-                            "The parameters could not be tried before they are written, so PostgreSQL may refuse them all: "
+                            "The parameters could not be validated before they are written, so PostgreSQL may reject them all: "
                                 + result.Complaint.Replace(directory + "/", "", StringComparison.Ordinal)
                         );
                         break;
@@ -93,7 +106,7 @@ internal sealed partial class ParameterTrial(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // If there is no space for the check, the server must still be started. It will report itself what it refuses.
+            // The server must start even if there is no disk space for the check. It reports invalid parameters itself.
         }
 
         return refused;
@@ -106,19 +119,18 @@ internal sealed partial class ParameterTrial(
     )
     {
         var file = Path.Combine(directory, "trial.conf");
-        await File.WriteAllTextAsync(file, PostgresConfFile.Render(include: null, parameters, recovery: null), stop)
-            .ConfigureAwait(false);
+        await File.WriteAllTextAsync(file, PostgresConfFile.Render(include: null, parameters, recovery: null), stop);
         var command = new Command(
             configuration().Tool("postgres"),
             ["-C", "max_connections", "-D", directory, "--config-file=" + file, .. Speak]
         );
-        return await runner.RunAsync(command, Within, stop).ConfigureAwait(false);
+        return await runner.RunAsync(command, Within, stop);
     }
 
     internal static IEnumerable<string> Named(string complaints) =>
         Complaint().Matches(complaints).Select(match => match.Groups["name"].Value);
 
-    /// <summary>All messages name their parameter in this way.</summary>
+    /// <summary>Matches the parameter name in PostgreSQL's error messages.</summary>
     [GeneratedRegex("parameter (name )?\"(?<name>[^\"]+)\"")]
     private static partial Regex Complaint();
 

@@ -5,7 +5,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>Values of parameters with their units.</summary>
+/// <summary>Parses and formats parameter values and their units.</summary>
 internal static class ParameterValue
 {
     private static readonly (string Unit, double Factor)[] Bytes =
@@ -27,7 +27,7 @@ internal static class ParameterValue
         ("us", 0.000001),
     ];
 
-    /// <summary>A scalar or a list of scalars as it is written to <c>postgresql.conf</c>.</summary>
+    /// <summary>Formats a scalar or a list of scalars for <c>postgresql.conf</c>.</summary>
     public static string Text(JsonNode value) =>
         value.GetValueKind() switch
         {
@@ -37,7 +37,9 @@ internal static class ParameterValue
             _ => ValueParsers.Text(value) ?? "",
         };
 
-    /// <summary>In the parameter's base unit; null when it is no number, or has a unit that does not fit.</summary>
+    /// <summary>
+    /// Returns the value in the parameter's base unit, or null if it is not a number or has an incompatible unit.
+    /// </summary>
     public static double? Number(string value, ParameterRow row)
     {
         if (row.Type == "integer")
@@ -53,8 +55,8 @@ internal static class ParameterValue
     }
 
     /// <summary>
-    /// The form for people: the largest unit that writes the number exactly. <c>16384</c> of <c>8kB</c> is
-    /// <c>128MB</c>.
+    /// Formats a value of <c>pg_settings</c> with the largest unit that represents it exactly. For example,
+    /// <c>16384</c> with the unit <c>8kB</c> becomes <c>128MB</c>.
     /// </summary>
     public static string ForPeople(string setting, string? unit)
     {
@@ -87,7 +89,10 @@ internal static class ParameterValue
         return setting;
     }
 
-    /// <summary>Likewise, of a value as somebody wrote it: <c>20480kB</c> is <c>20MB</c>, and <c>true</c> is <c>on</c>.</summary>
+    /// <summary>
+    /// Normalizes a value from a configuration file: <c>20480kB</c> becomes <c>20MB</c>, and <c>true</c> becomes
+    /// <c>on</c>.
+    /// </summary>
     public static string ForPeople(string value, ParameterRow row) =>
         row.Type switch
         {

@@ -6,8 +6,8 @@ namespace HaAgent.Postgres.Config;
 internal static class PassFile
 {
     /// <summary>
-    /// One line per user who has a password; two where the host is a socket directory, which libpq looks up as
-    /// localhost.
+    /// Returns one line for each user that has a password. A socket directory gets a second line for <c>localhost</c>,
+    /// which is the name that libpq looks up.
     /// </summary>
     public static string Render(UpstreamAddress target, params UserCredentials[] users)
     {
@@ -30,8 +30,7 @@ internal static class PassFile
     }
 
     /// <summary>
-    /// Writes it, readable by the owner alone: libpq ignores it otherwise. Nothing is written when no password is
-    /// known.
+    /// Writes the file with mode 0600, because libpq ignores it otherwise. Does nothing if no password is configured.
     /// </summary>
     public static void Write(string path, UpstreamAddress target, params UserCredentials[] users) =>
         Write(path, Render(target, users));
@@ -40,12 +39,12 @@ internal static class PassFile
     {
         if (content.Length > 0)
         {
-            UnixFile.CreateFolders(Path.GetDirectoryName(path)!); // absolute, so it has one
+            UnixFile.CreateFolders(Path.GetDirectoryName(path)!);
             AtomicFile.WriteIfDifferent(path, content, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         }
     }
 
-    /// <summary>The same for a server that may be on any of several hosts.</summary>
+    /// <summary>Writes the file for a server that may be on any of several hosts.</summary>
     public static void Write(string path, IEnumerable<UpstreamAddress> targets, UserCredentials user) =>
         Write(path, string.Concat(targets.Select(target => Render(target, user))));
 
@@ -57,7 +56,7 @@ internal static class PassFile
             "*",
             user.Username is { } name ? Escaped(name) : "*",
             Escaped(user.Password!)
-        ); // callers have looked
+        );
 
     private static string Escaped(string text) =>
         text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace(":", "\\:", StringComparison.Ordinal);

@@ -1,7 +1,8 @@
 namespace HaAgent.Postgres.Config;
 
 /// <summary>
-/// The recovery settings. The set is the same for all versions, because it decides in which file a setting is written.
+/// Identifies and builds recovery settings. The list of names is the same for all versions, because it determines where
+/// a setting is written.
 /// </summary>
 internal static class RecoveryParameters
 {
@@ -30,11 +31,11 @@ internal static class RecoveryParameters
     public static bool Contains(string name) => Names.Contains(name);
 
     /// <summary>
-    /// The settings of a standby: those of <c>postgresql.recovery_conf</c>, except those that say where recovery ends or which server to follow;
-    /// then those that are needed to follow.
+    /// Returns the settings of a standby: <c>postgresql.recovery_conf</c> without recovery targets and upstream
+    /// settings, plus the settings needed to follow the upstream server.
     /// </summary>
-    /// <param name="primaryConnInfo">Null: nobody is followed.</param>
-    /// <param name="slotName">Null: no slot is used.</param>
+    /// <param name="primaryConnInfo">Null if there is no upstream server.</param>
+    /// <param name="slotName">Null if no replication slot is used.</param>
     public static SortedDictionary<string, string> ForStandby(
         IEnumerable<KeyValuePair<string, string>> recoveryConf,
         string? primaryConnInfo,

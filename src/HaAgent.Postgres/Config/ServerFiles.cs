@@ -2,8 +2,11 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Config;
 
-/// <param name="Follow">For a standby: whom to stream from.</param>
-/// <param name="KeepsHba"><c>pg_hba.conf</c> stays as it is: PostgreSQL has refused what is configured.</param>
+/// <summary>Everything needed to write the configuration files of a server.</summary>
+/// <param name="Follow">The WAL source of a standby, or null if there is none.</param>
+/// <param name="KeepsHba">
+/// Whether <c>pg_hba.conf</c> is left unchanged because PostgreSQL rejected the configured rules.
+/// </param>
 internal sealed record FilePlan(
     PostgresEffectiveConfiguration Configuration,
     ServerParameters Parameters,
@@ -16,16 +19,19 @@ internal sealed record FilePlan(
     public bool LeadsStandbyCluster => Follow?.Remote is not null;
 }
 
-/// <summary>Writes the server's files according to the configuration. Blocks on disk.</summary>
-/// <param name="options">For names and paths, which no reload changes.</param>
-/// <param name="copies">Of files that may have been lost.</param>
-/// <param name="commitNames">A value that changes without the rest of the configuration.</param>
+/// <summary>Writes the server's configuration and signal files. All methods perform blocking I/O.</summary>
+/// <param name="options">Supplies names and paths, which a reload never changes.</param>
+/// <param name="copies">Used to restore lost files.</param>
+/// <param name="commitNames">
+/// Supplies <c>synchronous_standby_names</c>, which changes independently of the configuration.
+/// </param>
 internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies copies, CommitNamesSetting commitNames)
 {
     private const string RecoverySignal = "recovery.signal";
 
-    /// <summary>Writes what differs; true when anything did.</summary>
-    /// <param name="warn">Told what was left out.</param>
+    /// <summary>Writes the configuration files whose content differs.</summary>
+    /// <param name="warn">Receives a message for each setting that is omitted.</param>
+    /// <returns>True if any file was written.</returns>
     /// <exception cref="IOException">A file cannot be written.</exception>
     public bool Write(FilePlan plan, Action<string> warn)
     {
@@ -35,7 +41,9 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
         }
     }
 
-    /// <summary>Writes or removes the signal files that decide how the next start goes.</summary>
+    /// <summary>
+    /// Creates or removes the signal files that determine whether the server starts as a primary or a standby.
+    /// </summary>
     public void WriteSignals(bool asPrimary)
     {
         File.Delete(Path.Combine(options.DataDirectory, RecoverySignal));
@@ -51,10 +59,10 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
         }
     }
 
-    /// <summary>The arguments that start a postmaster on these files.</summary>
+    /// <summary>Returns the arguments for starting a postmaster with these files.</summary>
     /// <remarks>
-    /// <c>-D</c> alone only says where the configuration file is. With <c>--data-directory</c> no file can select another server's data, not
-    /// even a file that is changed at this moment.
+    /// <c>-D</c> only locates the configuration file. <c>--data-directory</c> ensures that no file, not even one that
+    /// is being changed concurrently, can select another server's data.
     /// </remarks>
     public List<string> CommandLine(FilePlan plan) =>
         [
@@ -68,7 +76,10 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
     public string ConfPath(PostgresEffectiveConfiguration configuration) =>
         Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
 
-    /// <summary>Lines to add to the pg_hba.conf that initdb made, when nothing else says what it should hold.</summary>
+    /// <summary>
+    /// Appends <c>bootstrap.pg_hba</c> to the <c>pg_hba.conf</c> created by initdb, unless <c>postgresql.pg_hba</c> or
+    /// <c>hba_file</c> is set.
+    /// </summary>
     public void AppendBootstrapHba(PostgresEffectiveConfiguration configuration)
     {
         if (
@@ -100,7 +111,8 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
         var include = PrepareBase(configuration, warn);
         if (options.ConfigDirectory != options.DataDirectory || NamesDataDirectory(include))
         {
-            parameters["data_directory"] = options.DataDirectory; // other tools find it there, such as pg_rewind and Debian's pg_lsclusters
+            // Tools such as pg_rewind and Debian's pg_lsclusters read the data directory from this file.
+            parameters["data_directory"] = options.DataDirectory;
         }
 
         var changed = WriteIfDifferent(
@@ -114,11 +126,13 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
     }
 
     /// <summary>
-    /// Whether the operator's file names the data directory. It may name it differently than the command line, for example through a link.
-    /// PostgreSQL would report that as a change that needs a restart, unless our file repeats the words of the command line after it.
+    /// Whether the operator's file sets <c>data_directory</c>. Its spelling may differ from the command line, for
+    /// example through a symbolic link. PostgreSQL would report that as a pending restart unless the generated file
+    /// overrides it with the command line's spelling.
     /// </summary>
     /// <remarks>
-    /// Otherwise our file does not name it. If somebody copies a data directory and starts the copy by hand, it would start the original server.
+    /// The generated file omits the parameter where possible. Otherwise, starting a manual copy of the data directory
+    /// would start the original server.
     /// </remarks>
     private bool NamesDataDirectory(string include) =>
         ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).InForce("data_directory") is not null;
@@ -152,7 +166,7 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
             var name in settings.Keys.Where(name => settings[name].Contains('\0', StringComparison.Ordinal)).ToList()
         )
         {
-            warn($"Removing recovery parameter={name}: its value holds a zero byte");
+            warn($"Removing recovery parameter={name}: its value contains a zero byte");
             settings.Remove(name);
         }
 
@@ -160,7 +174,8 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
     }
 
     /// <summary>
-    /// What the generated file includes; the original file becomes the base file when this is the first time.
+    /// Returns the file that the generated file includes. On first use, the original <c>postgresql.conf</c> is renamed
+    /// to become the base file.
     /// </summary>
     private string PrepareBase(PostgresEffectiveConfiguration configuration, Action<string> warn)
     {
@@ -184,7 +199,7 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
                 var copy = copies.Find(name);
                 warn(
                     copy is null
-                        ? $"{path} is missing, and there is no copy of it: PostgreSQL takes its defaults for whatever it held"
+                        ? $"{path} is missing, and there is no copy of it: PostgreSQL uses the defaults for its settings"
                         : $"{path} was missing and is restored from the copy in {options.DataDirectory}"
                 );
                 WriteIfDifferent(path, copy ?? "");
@@ -194,7 +209,10 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
         return name;
     }
 
-    /// <summary>The path of a file that the agent writes; null when the parameter points elsewhere.</summary>
+    /// <summary>Sets <c>hba_file</c> or <c>ident_file</c> in <paramref name="parameters"/>.</summary>
+    /// <returns>
+    /// The path that the agent writes, or null if the parameter points to a file that the operator manages.
+    /// </returns>
     private string? OwnFile(
         SortedDictionary<string, string> parameters,
         string parameter,
@@ -225,7 +243,10 @@ internal sealed class ServerFiles(PostgresOptions options, ConfigurationCopies c
     private bool WriteLines(string? path, List<string>? lines) =>
         path is not null && lines is not null && WriteIfDifferent(path, PostgresConfFile.RenderLines(lines));
 
-    /// <summary>ALTER SYSTEM overrides postgresql.conf, so a recovery setting there would decide which server to follow.</summary>
+    /// <summary>
+    /// Removes recovery settings from <c>postgresql.auto.conf</c>, where they would override the agent's choice of
+    /// upstream server.
+    /// </summary>
     private bool CleanAutoConf()
     {
         var path = PostgresConfFile.AutoConf(options.DataDirectory);

@@ -1,20 +1,23 @@
 namespace HaAgent.Postgres.Config;
 
-/// <summary>Whether PostgreSQL, started with the present files, is the server of <c>postgresql.data_dir</c>. Changes nothing.</summary>
+/// <summary>
+/// Checks that the configuration files would start the server in <c>postgresql.data_dir</c>. Changes nothing.
+/// </summary>
 /// <remarks>
-/// PostgreSQL takes its data directory from its configuration file if the file names one. A file from another server, or from before a move,
-/// would start the server in the old directory.
+/// PostgreSQL uses the <c>data_directory</c> of its configuration file if one is set. A file from another server, or
+/// from before the data was moved, would start a server in the wrong directory.
 /// </remarks>
 internal sealed class ServerLayout(PostgresOptions options)
 {
-    /// <summary>Why no server may be started with these files; null: nothing is against it.</summary>
+    /// <summary>Returns why a server must not be started with these files, or null if it can be.</summary>
     public string? Objection(PostgresEffectiveConfiguration configuration) =>
         Guarded(() => OtherServer(ConfReader.Read(OperatorsFile(configuration))));
 
     /// <summary>
-    /// Why no data directory may be created here. It is better to know what would prevent a start before initdb or a base backup has run.
+    /// Returns why a newly created data directory could not be started, or null. This detects the problem before initdb
+    /// or a base backup runs.
     /// </summary>
-    /// <remarks>The content of the data directory does not matter, because it is replaced.</remarks>
+    /// <remarks>Files inside the data directory are ignored, because they will be replaced.</remarks>
     public string? ObjectionToCreation(PostgresEffectiveConfiguration configuration) =>
         Guarded(() =>
         {
@@ -22,8 +25,10 @@ internal sealed class ServerLayout(PostgresOptions options)
             return OtherServer(settings) ?? MissingFile(configuration, settings) ?? MissingFolder();
         });
 
-    /// <summary>The file with the settings that the agent does not manage: the operator's, or the one of initdb.</summary>
-    /// <returns>It may not exist yet.</returns>
+    /// <summary>
+    /// Returns the path of the file with the settings that the agent does not manage, written by the operator or by
+    /// initdb. The file may not exist yet.
+    /// </summary>
     public string OperatorsFile(PostgresEffectiveConfiguration configuration)
     {
         if (configuration.CustomConf is { } custom)
@@ -39,7 +44,7 @@ internal sealed class ServerLayout(PostgresOptions options)
         return isOriginal ? stem + ".conf" : stem + ".base.conf";
     }
 
-    /// <summary>Two names of the same directory, which need not exist yet.</summary>
+    /// <summary>Whether two paths refer to the same directory, which need not exist yet.</summary>
     internal static bool IsSame(string one, string other)
     {
         var (a, b) = (
@@ -52,7 +57,7 @@ internal sealed class ServerLayout(PostgresOptions options)
     private string? OtherServer(List<ConfSetting> settings) =>
         settings.InForce("data_directory") is { } place && !IsSame(place.Value, options.DataDirectory)
             ? $"{place.Place} sets data_directory = '{place.Value}', but postgresql.data_dir is '{options.DataDirectory}'. PostgreSQL would run "
-                + "the server of the other place, so it is not started. Remove the line, or correct postgresql.data_dir"
+                + "the server in that other directory, so it is not started. Remove the line, or correct postgresql.data_dir"
             : null;
 
     private string? MissingFile(PostgresEffectiveConfiguration configuration, List<ConfSetting> settings)
@@ -64,7 +69,8 @@ internal sealed class ServerLayout(PostgresOptions options)
             && !File.Exists(file)
         )
         {
-            return $"postgresql.custom_conf = '{custom}': {file} does not exist, and PostgreSQL does not start without it";
+            return $"postgresql.custom_conf = '{custom}': {file} does not exist, "
+                + "and PostgreSQL does not start without it";
         }
 
         return settings.Find(setting => setting.IsBrokenInclude()) is { } broken
@@ -81,16 +87,20 @@ internal sealed class ServerLayout(PostgresOptions options)
         }
 
         var present = UnixFile.NearestFolder(folder);
-        return UnixFile.IsWritable(present) ? null
-            : present == folder
-                ? $"postgresql.config_dir = '{folder}': is not writable for this user, and the agent writes postgresql.conf there"
+        if (UnixFile.IsWritable(present))
+        {
+            return null;
+        }
+
+        return present == folder
+            ? $"postgresql.config_dir = '{folder}': is not writable for this user, and the agent writes postgresql.conf there"
             : $"postgresql.config_dir = '{folder}': does not exist and cannot be created, because {present} is not writable for this user";
     }
 
     private bool IsOutside(string path) =>
         !(path + "/").StartsWith(options.DataDirectory + "/", StringComparison.Ordinal);
 
-    /// <summary>With all links resolved, also of a directory that is still to be made.</summary>
+    /// <summary>Resolves all symbolic links, even if the last components of the path do not exist yet.</summary>
     private static string Real(string path) =>
         UnixFile.Canonical(path)
         ?? (Path.GetDirectoryName(path) is { } parent ? Path.Combine(Real(parent), Path.GetFileName(path)) : path);
@@ -103,7 +113,7 @@ internal sealed class ServerLayout(PostgresOptions options)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"PostgreSQL's configuration cannot be read, so it is not known which server it would start: {e.Message}";
+            return $"PostgreSQL's configuration cannot be read, so its data directory is unknown: {e.Message}";
         }
     }
 }

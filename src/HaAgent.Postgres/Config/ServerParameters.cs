@@ -3,12 +3,12 @@ using System.Globalization;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>The parameters that one server gets, in its file and on its command line.</summary>
-/// <param name="Values">All of them, as this server takes them; without recovery settings.</param>
-/// <param name="Recovery"><c>postgresql.recovery_conf</c>, likewise.</param>
+/// <summary>The final parameters of a server, for its configuration file and its command line.</summary>
+/// <param name="Values">All parameters except the recovery settings, with invalid values removed or corrected.</param>
+/// <param name="Recovery">The valid settings of <c>postgresql.recovery_conf</c>.</param>
 /// <param name="Wanted">
-/// The configured values of those parameters that a standby must not have lower than its primary, and that are higher in <paramref
-/// name="Values"/> only for that reason.
+/// The configured values that cannot be used yet, because a standby must not have lower limits than its primary.
+/// <see cref="Values"/> contains the primary's higher values instead.
 /// </param>
 internal sealed record ServerParameters(
     ImmutableSortedDictionary<string, string> Values,
@@ -16,21 +16,25 @@ internal sealed record ServerParameters(
     ImmutableSortedDictionary<string, string> Wanted
 )
 {
-    /// <summary>No server can have more processes than this (<c>MAX_BACKENDS</c>, in all supported versions).</summary>
+    /// <summary>
+    /// PostgreSQL's limit on the number of processes (<c>MAX_BACKENDS</c>) in all supported versions.
+    /// </summary>
     private const long MostProcesses = 262143;
 
-    /// <summary>Of a version that has them and is not told otherwise; some more than there are.</summary>
+    /// <summary>An upper estimate of the processes that PostgreSQL reserves for itself with default settings.</summary>
     private const long ProcessesOfItsOwn = 32;
 
-    /// <summary>PostgreSQL's own <c>superuser_reserved_connections</c>.</summary>
     private const long ReservedByDefault = 3;
 
     private static readonly string[] CountProcesses = ["max_connections", "max_worker_processes", "max_wal_senders"];
 
-    /// <param name="configured">For the role, in the server's own spelling where the catalogue knows it.</param>
-    /// <param name="refused">Names that the server has objected to.</param>
-    /// <param name="floors">The primary's limits from the control file; empty for a primary.</param>
-    /// <param name="warn">Told what happens to a value that cannot be used.</param>
+    /// <summary>Combines the configured parameters with the defaults and the primary's limits.</summary>
+    /// <param name="configured">
+    /// The parameters for the server's role, already checked against the parameter catalog.
+    /// </param>
+    /// <param name="refused">The names of parameters that PostgreSQL rejected.</param>
+    /// <param name="floors">The primary's limits from the control file. Empty for a primary.</param>
+    /// <param name="warn">Receives a message for each value that cannot be used.</param>
     public static ServerParameters Of(
         IEnumerable<KeyValuePair<string, string>> configured,
         IEnumerable<KeyValuePair<string, string>> recovery,
@@ -42,7 +46,8 @@ internal sealed record ServerParameters(
         var values = WithoutRefused(configured, refused, warn);
         foreach (var (name, value) in ControlledParameters.Defaults)
         {
-            values.TryAdd(name, value); // refused: use the cluster's default, not the value of some other file
+            // Replace a rejected value with the cluster's default, so that no other file determines it.
+            values.TryAdd(name, value);
         }
 
         KeepToWhatAServerCanHave(values, warn);
@@ -63,7 +68,9 @@ internal sealed record ServerParameters(
         );
     }
 
-    /// <summary>What each server must be started with, whatever other files say.</summary>
+    /// <summary>
+    /// Returns the parameters that are passed as arguments, so that no configuration file can override them.
+    /// </summary>
     public IEnumerable<string> CommandLine() =>
         Values
             .Where(pair => ControlledParameters.IsOnCommandLine(pair.Key))
@@ -91,7 +98,7 @@ internal sealed record ServerParameters(
         return result;
     }
 
-    /// <summary>Each value may be valid, but a server with all of them together does not start.</summary>
+    /// <summary>Corrects values that are valid individually but together prevent the server from starting.</summary>
     private static void KeepToWhatAServerCanHave(SortedDictionary<string, string> values, Action<string> warn)
     {
         var processes =

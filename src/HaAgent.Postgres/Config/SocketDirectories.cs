@@ -4,16 +4,16 @@ using HaAgent.Postgres.Rejoin;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>The list in <c>unix_socket_directories</c>, without the folders that would break a rewind from this server.</summary>
+/// <summary>Parses <c>unix_socket_directories</c> and keeps sockets out of the data directory.</summary>
 /// <remarks>
-/// <c>pg_rewind</c> copies every file of the leader's data directory. It fails when it finds a socket, after it has begun to change files, and
-/// no option excludes one. So no server gets a socket there.
+/// <c>pg_rewind</c> copies every file in the leader's data directory. If it finds a socket, it fails after it has
+/// already changed files, and it has no option to exclude one.
 /// </remarks>
 internal static class SocketDirectories
 {
     public const string Parameter = "unix_socket_directories";
 
-    /// <summary>The items of the list. They may be in double quotes, with quotes inside doubled.</summary>
+    /// <summary>Splits the list. Items may be enclosed in double quotes, with inner quotes doubled.</summary>
     public static List<string> Split(string list)
     {
         var items = new List<string>();
@@ -46,18 +46,26 @@ internal static class SocketDirectories
         return items;
     }
 
-    /// <summary>The list without folders in the data directory. If none is left, a folder beside the data directory.</summary>
-    /// <returns>Null when the list can stay as it is.</returns>
+    /// <summary>
+    /// Removes the directories that are inside the data directory. If none remain, substitutes a directory next to the
+    /// data directory.
+    /// </summary>
+    /// <returns>The new list, or null if no change is needed.</returns>
     public static string? Outside(string list, PostgresOptions options)
     {
         var items = Split(list);
         var outside = items.FindAll(item => !IsAmongTheData(item, options));
-        return outside.Count == items.Count
-            ? null
-            : string.Join(", ", (outside.Count == 0 ? [options.SocketsBeside] : outside).Select(Quoted));
+        if (outside.Count == items.Count)
+        {
+            return null;
+        }
+
+        return string.Join(", ", (outside.Count == 0 ? [options.SocketsBeside] : outside).Select(Quoted));
     }
 
-    /// <summary>PostgreSQL reads a relative name as one below its data directory. An abstract socket (<c>@name</c>) is no file.</summary>
+    /// <summary>
+    /// PostgreSQL resolves a relative path against the data directory. An abstract socket (<c>@name</c>) is not a file.
+    /// </summary>
     private static bool IsAmongTheData(string item, PostgresOptions options)
     {
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(item, options.DataDirectory));
@@ -68,8 +76,9 @@ internal static class SocketDirectories
     }
 
     /// <summary>
-    /// A folder for this server only, because the rules for clients may trust everybody who can reach the socket. It is relative, like the name
-    /// that it replaces, so that it is short enough for a socket. The agent itself still connects by TCP. Asks the disk.
+    /// Returns a socket directory for this server alone, because <c>pg_hba.conf</c> may trust every user who can reach
+    /// the socket. The path is relative, so that it fits the length limit of socket paths. The agent itself still
+    /// connects through TCP. Performs blocking I/O.
     /// </summary>
     public static string Beside(PostgresOptions options) =>
         Path.GetRelativePath(

@@ -1,16 +1,20 @@
 namespace HaAgent.Postgres.Config;
 
-/// <summary>Before version 15, PostgreSQL keeps its statistics in files of a folder, and does not start without that folder.</summary>
-/// <remarks>Debian puts it below <c>/var/run</c>, which every reboot empties, and only <c>pg_ctlcluster</c> would create it again.</remarks>
+/// <summary>Creates <c>stats_temp_directory</c>, which PostgreSQL before version 15 needs in order to start.</summary>
+/// <remarks>
+/// Debian places it below <c>/var/run</c>, which is emptied at every reboot, and only <c>pg_ctlcluster</c> recreates
+/// it.
+/// </remarks>
 internal static class StatisticsFolder
 {
     private const string Parameter = "stats_temp_directory";
 
-    /// <summary>Creates the folder if it is missing. Blocks on disk.</summary>
-    /// <param name="configurationFile">What the server will be started with.</param>
-    /// <param name="dataDirectory">Where <c>postgresql.auto.conf</c> is, and where a relative folder begins.</param>
-    /// <param name="version">Of the server.</param>
-    /// <param name="warn">Told when it cannot be created.</param>
+    /// <summary>Creates the directory if it is missing. Performs blocking I/O.</summary>
+    /// <param name="configurationFile">The file that the server will be started with.</param>
+    /// <param name="dataDirectory">
+    /// The location of <c>postgresql.auto.conf</c>, and the base for a relative path.
+    /// </param>
+    /// <param name="warn">Receives a message if the directory cannot be created.</param>
     public static void Prepare(
         string configurationFile,
         string dataDirectory,
@@ -38,7 +42,7 @@ internal static class StatisticsFolder
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             warn(
-                $"{setting.Place} sets {Parameter} = '{setting.Value}'. PostgreSQL needs that folder to start, and it cannot be created ({e.Message}). "
+                $"{setting.Place} sets {Parameter} = '{setting.Value}'. PostgreSQL needs that directory to start, and it cannot be created ({e.Message}). "
                     + "Create it and give it to the user of PostgreSQL, or remove the line"
             );
         }

@@ -4,19 +4,20 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>What the operating system says of a path, where the BCL has no words for it.</summary>
+/// <summary>File system operations that the .NET base library does not provide.</summary>
 internal static unsafe partial class UnixFile
 {
     private const int CurrentDirectory = -100;
 
-    /// <summary>Whether this process may create files there.</summary>
-    public static bool IsWritable(string directory)
-    {
-        const int WriteAndSearch = 3;
-        return Access(directory, WriteAndSearch) == 0;
-    }
+    // The mode bits of access(2).
+    private const int ExecuteAccess = 1;
+    private const int WriteAccess = 2;
+    private const int ReadAccess = 4;
 
-    /// <summary>The path itself, or the nearest folder above it that is there.</summary>
+    /// <summary>Whether this process can create files in the directory.</summary>
+    public static bool IsWritable(string directory) => Access(directory, WriteAccess | ExecuteAccess) == 0;
+
+    /// <summary>Returns the path if it is an existing directory, otherwise its nearest existing ancestor.</summary>
     public static string NearestFolder(string path)
     {
         while (!Directory.Exists(path) && Path.GetDirectoryName(path) is { } above)
@@ -27,7 +28,7 @@ internal static unsafe partial class UnixFile
         return path;
     }
 
-    /// <summary>Creates a folder and those above it, all for this user alone, as initdb and pg_basebackup do.</summary>
+    /// <summary>Creates a directory and its missing parents with mode 0700, as initdb and pg_basebackup do.</summary>
     public static void CreateFolders(string path)
     {
         if (Directory.Exists(path))
@@ -35,17 +36,17 @@ internal static unsafe partial class UnixFile
             return;
         }
 
-        CreateFolders(Path.GetDirectoryName(path)!); // "/" exists, so this ends
+        CreateFolders(Path.GetDirectoryName(path)!); // The recursion ends at "/", which always exists.
         Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
     }
 
-    public static bool MayWrite(string file) => Access(file, 2) == 0;
+    public static bool MayWrite(string file) => Access(file, WriteAccess) == 0;
 
-    public static bool IsReadable(string file) => Access(file, 4) == 0;
+    public static bool IsReadable(string file) => Access(file, ReadAccess) == 0;
 
-    public static bool IsExecutable(string file) => File.Exists(file) && Access(file, 1) == 0;
+    public static bool IsExecutable(string file) => File.Exists(file) && Access(file, ExecuteAccess) == 0;
 
-    /// <summary>Owner and permission bits; null when there is nothing at the path or it may not be looked at.</summary>
+    /// <summary>Returns the owner and permission bits, or null if the path does not exist or is inaccessible.</summary>
     public static (uint Owner, UnixFileMode Mode)? Stat(string path)
     {
         // struct statx is the same on every architecture: stx_uid at 20, stx_mode at 28.
@@ -59,7 +60,9 @@ internal static unsafe partial class UnixFile
         return (*(uint*)(buffer + 20), (UnixFileMode)(*(ushort*)(buffer + 28) & 0xFFF));
     }
 
-    /// <summary>Which file or directory is at the path; the default when there is none or it may not be looked at.</summary>
+    /// <summary>
+    /// Returns the device and inode numbers, or the default value if the path does not exist or is inaccessible.
+    /// </summary>
     public static FileIdentity Identity(string path)
     {
         // stx_ino at 32, stx_dev_major and stx_dev_minor from 136.
@@ -91,7 +94,7 @@ internal static unsafe partial class UnixFile
             : string.Create(CultureInfo.InvariantCulture, $"inode:{*(ulong*)(buffer + 32)}");
     }
 
-    /// <summary>The effective user.</summary>
+    /// <summary>The effective user ID of this process.</summary>
     public static uint CurrentUser => EffectiveUser();
 
     /// <summary>The path with all symbolic links resolved; null when it does not exist.</summary>
@@ -102,8 +105,8 @@ internal static unsafe partial class UnixFile
         return RealPath(path, buffer) != null ? Marshal.PtrToStringUTF8((nint)buffer) : null;
     }
 
-    /// <summary>Makes a rename or creation in a directory survive a power loss.</summary>
-    /// <exception cref="IOException">The directory cannot be synchronised.</exception>
+    /// <summary>Calls fsync on a directory, so that a rename or file creation in it survives a power loss.</summary>
+    /// <exception cref="IOException">The directory could not be opened or fsynced.</exception>
     public static void SynchronizeDirectory(string directory)
     {
         const int ReadOnlyDirectoryCloseOnExec = 0x80000 | 0x10000;
@@ -118,7 +121,7 @@ internal static unsafe partial class UnixFile
         _ = CloseDescriptor(descriptor);
         if (failed)
         {
-            throw new IOException($"{directory} could not be synchronised: {reason}");
+            throw new IOException($"{directory} could not be fsynced: {reason}");
         }
     }
 

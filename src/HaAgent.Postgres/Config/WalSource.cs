@@ -4,41 +4,42 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Config;
 
-/// <summary>Whom a standby streams from.</summary>
-/// <param name="Hosts">One, or all that may be the remote primary of a standby cluster. Empty: its WAL comes from an archive alone.</param>
-/// <param name="Remote">Null: another member of this cluster.</param>
+/// <summary>The upstream servers from which a standby receives WAL.</summary>
+/// <param name="Hosts">
+/// One member, or all hosts that may be the remote primary of a standby cluster. Empty if WAL comes only from an
+/// archive.
+/// </param>
+/// <param name="Remote">
+/// The <c>standby_cluster</c> settings, or null if the upstream is a member of this cluster.
+/// </param>
 internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyCluster? Remote)
 {
     private const string Scheme = "postgres://";
 
-    /// <exception cref="FormatException">Its address cannot be read.</exception>
+    /// <summary>Returns null if <paramref name="upstream"/> is null.</summary>
+    /// <exception cref="FormatException">The upstream's <c>conn_url</c> is invalid.</exception>
     public static WalSource? Of(Upstream? upstream) =>
         upstream is null
             ? null
-            : new(
-                [
-                    .. Urls(upstream)
-                        .Select(url =>
-                            UpstreamAddress.TryParse(url, out var address)
-                                ? address
-                                : throw new FormatException(
-                                    $"cannot follow {upstream.Name}: its conn_url is '{upstream.ConnUrl}'"
-                                )
-                        ),
-                ],
-                upstream.Remote
-            );
+            : new WalSource([.. Urls(upstream).Select(url => ParseAddress(upstream, url))], upstream.Remote);
 
-    /// <summary>One for each host of a remote cluster; a member has one.</summary>
-    public static IEnumerable<string> Urls(Upstream upstream) =>
-        upstream.Remote is null ? [upstream.ConnUrl]
-        : !upstream.HasAddress ? []
-        : upstream.ConnUrl[Scheme.Length..].Split(',').Select(address => Scheme + address);
+    /// <summary>Returns the URL of a member, or one URL for each host of a remote cluster.</summary>
+    public static IEnumerable<string> Urls(Upstream upstream)
+    {
+        if (upstream.Remote is null)
+        {
+            return [upstream.ConnUrl];
+        }
 
-    /// <param name="own">The slot that a member uses.</param>
+        return upstream.HasAddress
+            ? upstream.ConnUrl[Scheme.Length..].Split(',').Select(address => Scheme + address)
+            : [];
+    }
+
+    /// <param name="own">The slot to use if the upstream is a member of this cluster.</param>
     public string? Slot(string own) => Remote is null ? own : Remote.Slot;
 
-    /// <summary>For <c>primary_conninfo</c>; null: there is nobody to connect to.</summary>
+    /// <summary>Returns the keywords for <c>primary_conninfo</c>, or null if there is no host to connect to.</summary>
     public Dictionary<string, string>? ConnectionFor(UserCredentials user, string database, PostgresVersion version)
     {
         if (Hosts.IsEmpty)
@@ -59,4 +60,9 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
 
         return keys;
     }
+
+    private static UpstreamAddress ParseAddress(Upstream upstream, string url) =>
+        UpstreamAddress.TryParse(url, out var address)
+            ? address
+            : throw new FormatException($"cannot follow {upstream.Name}: its conn_url is '{upstream.ConnUrl}'");
 }

@@ -1,11 +1,10 @@
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Tells client backends from auxiliary processes by the titles that PostgreSQL 13 to 18 give them.</summary>
+/// <summary>Classifies server processes by the process titles that PostgreSQL 13 to 18 set.</summary>
 internal static class BackendTitle
 {
     private const string Prefix = "postgres: ";
 
-    /// <summary>Complete titles.</summary>
     private static readonly string[] Exact =
     [
         "background writer",
@@ -19,7 +18,10 @@ internal static class BackendTitle
         "wal summarizer",
     ];
 
-    /// <summary>Titles that continue with what the process does at the moment, unless it does nothing or <c>update_process_title</c> is off.</summary>
+    /// <summary>
+    /// These titles are followed by the current activity, unless the process is idle or <c>update_process_title</c> is
+    /// off.
+    /// </summary>
     private static readonly string[] Openings =
     [
         "startup ",
@@ -37,7 +39,7 @@ internal static class BackendTitle
         "checkpointer ",
     ];
 
-    /// <summary>True for the process that replays WAL: <c>startup</c>, and what it is at.</summary>
+    /// <summary>Whether the title belongs to the startup process, which replays WAL.</summary>
     public static bool IsStartup(string title, string clusterName)
     {
         const string Name = "startup";
@@ -47,22 +49,27 @@ internal static class BackendTitle
             || title.Contains($": {Name} waiting for ", StringComparison.Ordinal);
     }
 
-    /// <summary>With <c>update_process_title = off</c> a title says which process it is, but not how far it is.</summary>
+    /// <summary>
+    /// Whether the title belongs to a walsender but has no LSN, as with <c>update_process_title = off</c>.
+    /// </summary>
     public static bool IsWalSenderWithoutPosition(string title) =>
         title.Contains(": walsender ", StringComparison.Ordinal)
         && !title.Contains(" streaming ", StringComparison.Ordinal);
 
-    /// <summary>True for whatever is not known to be auxiliary: an unknown process may be able to write.</summary>
+    /// <summary>
+    /// Whether the title belongs to a client backend. Any unknown process counts as one, because it may be able to
+    /// write.
+    /// </summary>
     /// <remarks>
-    /// <c>postgres: [cluster name: ]what it is</c>. A walsender is not a client. It must continue during a stop, and accepts no new command once
-    /// the server stops.
+    /// A title has the form <c>postgres: [cluster name: ]description</c>. A walsender is not a client: it must keep
+    /// running during a shutdown, and accepts no new commands once the shutdown has begun.
     /// </remarks>
     /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
     public static bool IsClient(string title, string clusterName)
     {
         if (!title.StartsWith(Prefix, StringComparison.Ordinal))
         {
-            return false; // the postmaster, a fork of it that does not serve anybody yet, or an archive command
+            return false; // This is the postmaster, a new child that has no client yet, or an archive command.
         }
 
         var what = title[Prefix.Length..].TrimEnd();

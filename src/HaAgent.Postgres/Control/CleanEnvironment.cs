@@ -3,14 +3,15 @@ using System.Collections;
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
-/// The environment that PostgreSQL and its tools get: nothing of the agent's own, no secrets of its configuration.
+/// Builds the environment for PostgreSQL and its tools, without the agent's own variables, which may contain secrets.
 /// </summary>
 internal static class CleanEnvironment
 {
     private static readonly string[] DroppedPrefixes = ["PATRONI_", "HAAGENT_", "KUBERNETES_", "DOTNET_", "COMPlus_"];
 
     /// <summary>
-    /// Names that would change how PostgreSQL's programs work without the agent's knowledge, or that are systemd's messages to the agent only.
+    /// Variables that would change the behavior of PostgreSQL's tools, and variables that systemd intends only for the
+    /// agent.
     /// </summary>
     private static readonly HashSet<string> DroppedNames = new(StringComparer.Ordinal)
     {

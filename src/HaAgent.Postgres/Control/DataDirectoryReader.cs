@@ -4,7 +4,9 @@ using HaAgent.Postgres.Rejoin;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Reads the data directory. Blocks on its disk, so only the thread for the disk may call it.</summary>
+/// <summary>
+/// Determines the state of the data directory. Performs blocking I/O, so the event loop must not call it.
+/// </summary>
 internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarker marker, RewindMarker rewinding)
 {
     public const string StandbySignal = "standby.signal";
@@ -69,8 +71,8 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
 
     private DataDirectory ReadWithoutControlFile(string path)
     {
-        // This is our own marker: a copy was interrupted before its control file, which comes last. It holds no data, and the next attempt
-        // removes it.
+        // The agent's own creation was interrupted before it wrote the control file, which comes last. The directory
+        // contains no usable data, and the next attempt clears it.
         if (marker.Exists)
         {
             return new DataDirectory.Empty();

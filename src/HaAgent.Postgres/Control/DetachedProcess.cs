@@ -4,20 +4,20 @@ using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>
-/// Starts a program in a session of its own, not as a child of this process, with its output in a file.
-/// </summary>
+/// <summary>Starts a command in a new session, detached from the agent, with its output redirected to a file.</summary>
 /// <remarks>
-/// <para>A managed process cannot fork: between fork and exec only async-signal-safe code may run. So
-/// <c>posix_spawn</c> starts util-linux's <c>setsid --fork --wait</c>, which forks, and whose child begins a session
-/// and becomes the program. The waiting setsid is killed as soon as the program is held by a pidfd; the program then
-/// belongs to init and survives the agent.</para>
+/// A managed process cannot fork, because only async-signal-safe code may run between fork and exec. Instead,
+/// <c>posix_spawn</c> starts util-linux's <c>setsid --fork --wait</c>, whose child creates a session and executes the
+/// command. As soon as the agent has a pidfd for the child, it kills setsid. The child is then reparented to init and
+/// survives the agent.
 /// <para>
-/// It waits because this makes the pid certain: while setsid lives and the process is its child, the number cannot have been reused. A fence
-/// must be able to reach a postmaster from its first moment, long before it has written its pid file.
+/// <c>--wait</c> makes the PID reliable: it cannot be reused while the process is a child of the live setsid. Fencing
+/// must be able to signal a postmaster from its start, long before it writes its PID file.
 /// </para>
-/// <para><see cref="System.Diagnostics.Process"/> cannot do it: it has no output to files, and the runtime ignores
-/// SIGPIPE, which PostgreSQL's children would inherit; here all dispositions and the signal mask are reset.</para>
+/// <para>
+/// <see cref="System.Diagnostics.Process"/> is unsuitable. It cannot redirect output to a file, and PostgreSQL's
+/// children would inherit the runtime's ignored SIGPIPE. This class resets all signal dispositions and the signal mask.
+/// </para>
 /// </remarks>
 internal static unsafe partial class DetachedProcess
 {
@@ -28,7 +28,10 @@ internal static unsafe partial class DetachedProcess
 
     private const int NoHang = 1;
 
-    /// <returns>The program, held; null when it ended before it could be (its output says why).</returns>
+    /// <summary>Starts the command.</summary>
+    /// <returns>
+    /// The process, or null if it exited before a pidfd could be opened. The output file then contains the reason.
+    /// </returns>
     /// <exception cref="IOException">setsid could not be started.</exception>
     public static HeldProcess? Start(
         string setsid,
@@ -48,19 +51,21 @@ internal static unsafe partial class DetachedProcess
         {
             foreach (var pid in ProcScan.ChildrenOf(waiter))
             {
-                if (HeldProcess.TryOpen(pid, events) is { } held)
+                if (HeldProcess.TryOpen(pid, events) is not { } held)
                 {
-                    if (ProcScan.ChildrenOf(waiter).Contains(pid))
-                    {
-                        Kill(waiter);
-                        return held;
-                    }
-
-                    held.Dispose();
+                    continue;
                 }
+
+                if (ProcScan.ChildrenOf(waiter).Contains(pid))
+                {
+                    Kill(waiter);
+                    return held;
+                }
+
+                held.Dispose();
             }
 
-            Thread.Sleep(1); // it has not forked yet
+            Thread.Sleep(1); // setsid has not forked yet.
         }
 
         return null;
@@ -75,7 +80,8 @@ internal static unsafe partial class DetachedProcess
     private static void Kill(int waiter)
     {
         int status;
-        _ = SendSignal(waiter, PidFd.SigKill); // our own child, not reaped yet: the number is its
+        // The PID cannot have been reused, because this child has not been reaped yet.
+        _ = SendSignal(waiter, PidFd.SigKill);
         _ = WaitPid(waiter, &status, 0);
     }
 

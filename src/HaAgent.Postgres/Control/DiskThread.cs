@@ -1,8 +1,8 @@
 namespace HaAgent.Postgres.Control;
 
-/// <summary>One thread that reads the data directory for callers that must not wait for a disk.</summary>
+/// <summary>A dedicated thread that performs file I/O for callers that must not block on a disk.</summary>
 /// <remarks>
-/// While a disk hangs, only this thread hangs. Each caller gets a <see cref="TimeoutException"/> at its own deadline.
+/// If the disk hangs, only this thread hangs. Each caller gets a <see cref="TimeoutException"/> after its own timeout.
 /// </remarks>
 internal sealed class DiskThread : IDisposable
 {
@@ -20,8 +20,9 @@ internal sealed class DiskThread : IDisposable
         _thread.Start();
     }
 
-    /// <exception cref="TimeoutException">Not done in time; it may still be done later.</exception>
-    /// <exception cref="IOException">As <paramref name="look"/> throws.</exception>
+    /// <summary>Queues an operation and returns its result.</summary>
+    /// <exception cref="TimeoutException">The operation did not finish in time. It may still run later.</exception>
+    /// <exception cref="IOException">The operation threw this exception.</exception>
     public async Task<T> AskAsync<T>(Func<T> look, TimeSpan timeout)
     {
         var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -30,7 +31,7 @@ internal sealed class DiskThread : IDisposable
             ObjectDisposedException.ThrowIf(_isOver, this);
             if (_work.Count == MostWaiting)
             {
-                throw new TimeoutException("The disk does not answer: too many requests wait for it.");
+                throw new TimeoutException("The disk is not responding: too many requests are queued.");
             }
 
             _work.Enqueue(() => Answer(look, answer));
@@ -40,7 +41,7 @@ internal sealed class DiskThread : IDisposable
         return await answer.Task.WaitAsync(timeout, _clock).ConfigureAwait(false);
     }
 
-    /// <summary>Ends the thread when its present work is done; does not wait for a hanging disk.</summary>
+    /// <summary>Lets the thread exit after the queued work. Does not wait for it, because the disk may hang.</summary>
     public void Dispose()
     {
         lock (_work)
@@ -67,7 +68,7 @@ internal sealed class DiskThread : IDisposable
 
         if (answer.Task.IsFaulted)
         {
-            _ = answer.Task.Exception; // mark the exception as seen, even if the caller does not wait any more
+            _ = answer.Task.Exception; // Mark the exception as observed, in case the caller has timed out.
         }
     }
 
@@ -79,7 +80,9 @@ internal sealed class DiskThread : IDisposable
         }
     }
 
-    /// <summary>Waits for work; null when none is left and none will come.</summary>
+    /// <summary>
+    /// Waits for the next operation. Returns null once the queue is empty and this object is disposed.
+    /// </summary>
     private Action? Next()
     {
         lock (_work)

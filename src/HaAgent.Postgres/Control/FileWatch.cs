@@ -3,8 +3,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Reports when something at a path changes (inotify), without reading the file in the meantime.</summary>
-/// <remarks>Creating one looks the path up and may hang with its disk: never on a thread that must not wait.</remarks>
+/// <summary>Reports changes to a file or directory through inotify.</summary>
+/// <remarks>
+/// Creating a watch resolves the path and can hang on a failed disk. Do not create one on a thread that must not block.
+/// </remarks>
 internal sealed partial class FileWatch : IDisposable
 {
     private readonly Descriptor _descriptor;
@@ -17,7 +19,9 @@ internal sealed partial class FileWatch : IDisposable
         _registration = events.OnReadable(descriptor, once: false, OnEvent);
     }
 
-    /// <summary>Null when inotify cannot be had (its limits are used up, no such path): poll instead.</summary>
+    /// <summary>
+    /// Returns null if the path does not exist or the inotify limits are reached. The caller must then poll.
+    /// </summary>
     public static FileWatch? TryCreate(string path, KernelEvents events)
     {
         const int CloseOnExec = 0x80000;
@@ -40,7 +44,8 @@ internal sealed partial class FileWatch : IDisposable
     }
 
     /// <summary>
-    /// Completes at the next change after this property was read. Read it, then look at the file, then await it: so no change is missed.
+    /// A task that completes at the next change. To avoid missing a change, get the task first, then read the file,
+    /// then await the task.
     /// </summary>
     public Task Changed => _changed.Task;
 

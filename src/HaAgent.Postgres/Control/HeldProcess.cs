@@ -2,7 +2,10 @@ using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>A process held by its pidfd. A signal never reaches another process, and the end is noticed at once.</summary>
+/// <summary>
+/// A process referenced by a pidfd. Signals cannot reach another process that reuses the PID, and the exit is detected
+/// immediately.
+/// </summary>
 internal sealed class HeldProcess : IDisposable
 {
     private readonly PidFd _handle;
@@ -20,11 +23,12 @@ internal sealed class HeldProcess : IDisposable
 
     public PidFd Handle => _handle;
 
-    /// <summary>Completes when the process has ended.</summary>
+    /// <summary>Completes when the process has exited.</summary>
     public Task Exited => _exited.Task;
 
     /// <summary>
-    /// Null when there is no such process. The caller must check <em>afterwards</em> which process it is. Only then the answer cannot become wrong.
+    /// Opens a pidfd, or returns null if the process does not exist. The caller must verify the identity of the process
+    /// after this call, because the PID could be reused before it.
     /// </summary>
     public static HeldProcess? TryOpen(int pid, KernelEvents events) =>
         PidFd.TryOpen(pid) is { } handle ? new(pid, handle, events) : null;

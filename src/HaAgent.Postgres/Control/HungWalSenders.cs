@@ -3,21 +3,24 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Finds by process titles which walsenders may delay a stop.</summary>
+/// <summary>Uses process titles to find walsenders that may be blocking a shutdown.</summary>
 internal static class HungWalSenders
 {
     private const string Streaming = " streaming ";
 
     /// <summary>
-    /// The stop does not wait for a walsender that has sent everything, and such a walsender is the furthest. So the stop can only wait for one
-    /// that is behind another, or for the only one.
+    /// Returns the walsenders that lag behind another one, or the only walsender. A walsender that has sent all WAL has
+    /// the highest LSN and does not block the shutdown.
     /// </summary>
     /// <remarks>
-    /// With <c>update_process_title = off</c> titles have no positions. Then a slow walsender looks like one that hangs, and none is returned.
+    /// With <c>update_process_title = off</c>, titles contain no LSN. A slow walsender is then indistinguishable from a
+    /// hung one, so none is returned.
     /// </remarks>
-    /// <param name="children">Of the postmaster.</param>
+    /// <param name="children">The postmaster's child processes.</param>
     /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
-    /// <returns>None while a client is there, because the stop waits for the client.</returns>
+    /// <returns>
+    /// An empty array while a client backend exists, because the shutdown is then waiting for the client.
+    /// </returns>
     public static ImmutableArray<ProcEntry> Among(IReadOnlyList<ProcEntry> children, string clusterName)
     {
         if (children.Any(child => BackendTitle.IsClient(child.Title, clusterName)))

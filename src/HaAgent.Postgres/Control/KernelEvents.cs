@@ -2,9 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>One thread that waits for the kernel: for processes to end (pidfd) and files to change (inotify).</summary>
+/// <summary>A dedicated thread that polls descriptors for process exits (pidfd) and file changes (inotify).</summary>
 /// <remarks>
-/// Callbacks run on that thread and must only set flags or complete tasks. It uses no disk, so no disk can block it.
+/// Callbacks run on this thread and must only set flags or complete tasks. The thread performs no disk I/O, so a hung
+/// disk cannot block it.
 /// </remarks>
 internal sealed partial class KernelEvents : IDisposable
 {
@@ -30,8 +31,10 @@ internal sealed partial class KernelEvents : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Calls back each time the descriptor is readable, until the result is disposed.</summary>
-    /// <param name="once">Stop watching after the first time: a pidfd stays readable for ever.</param>
+    /// <summary>Invokes the callback whenever the descriptor is readable, until the result is disposed.</summary>
+    /// <param name="once">
+    /// Whether to stop after the first event. Needed for a pidfd, which stays readable after the exit.
+    /// </param>
     public IDisposable OnReadable(SafeHandle descriptor, bool once, Action callback)
     {
         var registration = new Registration(this, descriptor, once, callback);
@@ -127,7 +130,7 @@ internal sealed partial class KernelEvents : IDisposable
             _handle = handle;
             _once = once;
             _callback = callback;
-            // Kept until the thread does not use it any more: a descriptor that was closed and reused must never be polled.
+            // Keep the descriptor open while the thread may poll it, so that its number cannot be reused.
             handle.DangerousAddRef(ref _referenced);
         }
 

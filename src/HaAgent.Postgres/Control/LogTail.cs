@@ -3,7 +3,7 @@ using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>What a program has written to its log since a moment.</summary>
+/// <summary>Reads the output that was appended to a log file after <see cref="Begin"/> was called.</summary>
 internal sealed class LogTail
 {
     private const int LongestTail = 16 * 1024;
@@ -19,11 +19,11 @@ internal sealed class LogTail
     }
 
     /// <summary>
-    /// Remembers the present end of the file. A file that has grown large is renamed first, and one old file is kept.
-    /// A link, a FIFO or a file of another user is removed, and a missing file is created.
+    /// Records the current end of the file. A large file is rotated first, and one old file is kept. A symbolic link, a
+    /// FIFO or another user's file is removed, and a missing file is created.
     /// </summary>
     /// <exception cref="IOException">The file cannot be created.</exception>
-    /// <exception cref="UnauthorizedAccessException">What is at the path cannot be removed.</exception>
+    /// <exception cref="UnauthorizedAccessException">The existing entry at the path cannot be removed.</exception>
     public static LogTail Begin(string path)
     {
         if (!OwnFile.Is(path))

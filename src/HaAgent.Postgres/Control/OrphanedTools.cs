@@ -5,17 +5,17 @@ using HaAgent.Guard;
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
-/// Ends tools that an earlier agent started on this data directory and that still run. Two at the same time would destroy the data.
+/// Kills tools that are still writing to the data directory. Two such tools running at the same time would corrupt it.
 /// </summary>
 /// <remarks>
-/// A killed agent leaves pg_basebackup, pg_rewind or an operator's program running. The agent with the lock of the data directory is the only agent there. So no agent
-/// uses such a tool any more, and it is ended before anything else is done.
+/// A killed agent leaves pg_basebackup, pg_rewind or a custom command running. Only one agent can hold the lock on the
+/// data directory, so no other agent can be using these tools, and they are killed before any other work starts.
 /// </remarks>
 internal static class OrphanedTools
 {
     /// <summary>
-    /// A variable in the environment of the operator's programs that fill a data directory, with its path. Their children inherit it, also those
-    /// that have left their parent.
+    /// An environment variable that marks custom commands that fill a data directory. Its value is the directory. Child
+    /// processes inherit it, so they can be found even after they are reparented.
     /// </summary>
     public const string Mark = "HAAGENT_FILLS";
 
@@ -23,8 +23,11 @@ internal static class OrphanedTools
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    /// <returns>What was ended, for the log; empty if nothing was.</returns>
-    /// <exception cref="IOException">A tool does not end, because it hangs in the kernel. Nothing else may be done until it ends.</exception>
+    /// <summary>Kills the tools and waits for them to exit.</summary>
+    /// <returns>The name and PID of each killed process, for the log.</returns>
+    /// <exception cref="IOException">
+    /// A tool is stuck in the kernel and does not exit. The data directory must not be used until it does.
+    /// </exception>
     public static async Task<IReadOnlyList<string>> EndAsync(string dataDirectory, TimeProvider clock)
     {
         var ended = new List<string>();
@@ -43,17 +46,17 @@ internal static class OrphanedTools
             if (Instant.Now(clock) >= deadline)
             {
                 throw new IOException(
-                    $"{tools[0].Name} (pid {tools[0].Pid}) works on {dataDirectory} and cannot be ended"
+                    $"{tools[0].Name} (pid {tools[0].Pid}) is using {dataDirectory} and cannot be killed"
                 );
             }
 
-            await Task.Delay(Pause, clock).ConfigureAwait(false);
+            await Task.Delay(Pause, clock);
         }
 
         return ended;
     }
 
-    /// <summary>The processor time, in clock ticks, of all tools that work on this data directory now.</summary>
+    /// <summary>Returns the total CPU time, in clock ticks, of the tools that are using the data directory.</summary>
     public static long ProcessorTicks(string dataDirectory) =>
         Find(dataDirectory).Sum(tool => ProcScan.ProcessorTicks(tool.Pid));
 
@@ -92,11 +95,11 @@ internal static class OrphanedTools
         }
         catch (IOException)
         {
-            return []; // it has ended
+            return []; // The process has exited.
         }
         catch (UnauthorizedAccessException)
         {
-            return []; // not ours, so not a tool that we started
+            return []; // The process belongs to another user, so the agent did not start it.
         }
     }
 }

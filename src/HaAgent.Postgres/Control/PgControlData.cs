@@ -6,7 +6,8 @@ using HaAgent.Postgres.Config;
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
-/// The rest of the control file, as <c>pg_controldata</c> prints it, and the WAL records around the shutdown checkpoint.
+/// Runs <c>pg_controldata</c> to read the control file, and <c>pg_waldump</c> to read the WAL records around the
+/// shutdown checkpoint.
 /// </summary>
 internal sealed class PgControlData(
     ProcessRunner runner,
@@ -16,18 +17,20 @@ internal sealed class PgControlData(
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Name to value; empty when it could not be read.</summary>
+    /// <summary>Returns the output of <c>pg_controldata</c> by label. The result is empty if the tool fails.</summary>
     public async Task<IReadOnlyDictionary<string, string>> ReadAsync(CancellationToken stop)
     {
         var command = new Command(configuration().Tool("pg_controldata"), ["--pgdata", dataDirectory]);
-        var result = await runner.RunAsync(command, Timeout, stop).ConfigureAwait(false);
+        var result = await runner.RunAsync(command, Timeout, stop);
         return result.Succeeded ? Parse(result.Output) : new Dictionary<string, string>();
     }
 
-    /// <summary>The primary's limits, which a standby must not go below. Unknown ones are left out.</summary>
+    /// <summary>
+    /// Returns the primary's limits, which a standby's settings must not be lower than. Unknown limits are omitted.
+    /// </summary>
     public async Task<IReadOnlyDictionary<string, long>> LimitsOfPrimaryAsync(CancellationToken stop)
     {
-        var values = await ReadAsync(stop).ConfigureAwait(false);
+        var values = await ReadAsync(stop);
         var limits = new Dictionary<string, long>(StringComparer.OrdinalIgnoreCase);
         foreach (var name in ControlledParameters.HotStandbySensitive)
         {
@@ -53,7 +56,7 @@ internal sealed class PgControlData(
         return limits;
     }
 
-    /// <summary>Null when the control file cannot be read.</summary>
+    /// <summary>Returns null if the control file cannot be read.</summary>
     public async Task<ControlFacts?> FactsAsync(CancellationToken stop)
     {
         PgControlFile file;
@@ -70,7 +73,7 @@ internal sealed class PgControlData(
             return null;
         }
 
-        var values = await ReadAsync(stop).ConfigureAwait(false);
+        var values = await ReadAsync(stop);
         if (values.Count == 0)
         {
             return null;
@@ -78,14 +81,14 @@ internal sealed class PgControlData(
 
         var (finalPosition, end) =
             file.State == ControlState.ShutDown
-                ? await AroundShutdownAsync(file.Checkpoint, stop).ConfigureAwait(false)
+                ? await AroundShutdownAsync(file.Checkpoint, stop)
                 : (Lsn.Unknown, Lsn.Unknown);
-        return new(
+        return new ControlFacts(
             file.SystemIdentifier,
             file.State,
             file.Checkpoint,
             finalPosition,
-            new(
+            new WalPosition(
                 ReadTimeline(values, "Min recovery ending loc's timeline"),
                 ReadLsn(values, "Minimum recovery ending location")
             ),
@@ -111,13 +114,16 @@ internal sealed class PgControlData(
     }
 
     /// <summary>
-    /// The position that proves that a standby has everything, and the position where the record after the checkpoint would begin. With
-    /// archiving on, the WAL file is switched before the shutdown checkpoint. The checkpoint is then in a file that standbys have no reason to
-    /// ask for, so the switch record is the last that counts.
+    /// Returns the LSN that a standby must reach to have all WAL, and the LSN at which the record after the checkpoint
+    /// would begin.
     /// </summary>
+    /// <remarks>
+    /// With archiving on, PostgreSQL switches segments before the shutdown checkpoint. Standbys have no reason to
+    /// request the new segment, so the switch record is the last record that they need.
+    /// </remarks>
     private async Task<(Lsn FinalPosition, Lsn End)> AroundShutdownAsync(WalPosition checkpoint, CancellationToken stop)
     {
-        var here = await DumpAsync(checkpoint.Timeline, checkpoint.Lsn, 2, stop).ConfigureAwait(false);
+        var here = await DumpAsync(checkpoint.Timeline, checkpoint.Lsn, limit: 2, stop);
         var end = here.Records.Count == 1 ? here.End : Lsn.Unknown;
         var finalPosition = checkpoint.Lsn;
         if (
@@ -127,7 +133,7 @@ internal sealed class PgControlData(
             && record.Previous.IsKnown
         )
         {
-            var before = await DumpAsync(checkpoint.Timeline, record.Previous, 1, stop).ConfigureAwait(false);
+            var before = await DumpAsync(checkpoint.Timeline, record.Previous, limit: 1, stop);
             if (before.Records is [var previous, ..] && previous.Position == record.Previous && previous.IsSwitch)
             {
                 finalPosition = previous.Position;
@@ -152,7 +158,7 @@ internal sealed class PgControlData(
                 limit.ToString(CultureInfo.InvariantCulture),
             ]
         );
-        var result = await runner.RunAsync(command, Timeout, stop).ConfigureAwait(false);
+        var result = await runner.RunAsync(command, Timeout, stop);
         return WalDump.Parse(result.Output, result.Error);
     }
 
@@ -165,7 +171,7 @@ internal sealed class PgControlData(
             : default;
 }
 
-/// <summary>One line of <c>pg_waldump</c>.</summary>
+/// <summary>One record in the output of <c>pg_waldump</c>.</summary>
 internal readonly record struct WalRecord(string Manager, Lsn Position, Lsn Previous, string Description)
 {
     public bool IsShutdownCheckpoint =>
@@ -174,8 +180,10 @@ internal readonly record struct WalRecord(string Manager, Lsn Position, Lsn Prev
     public bool IsSwitch => Manager == "XLOG" && Description is "SWITCH" or "xlog switch";
 }
 
-/// <param name="End">Where reading stopped for want of a valid record: the end of what is there; unknown if that was
-/// not the reason.</param>
+/// <summary>The parsed output of <c>pg_waldump</c>.</summary>
+/// <param name="End">
+/// The end of WAL, where the tool found no further valid record. Unknown if the tool stopped for another reason.
+/// </param>
 internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
 {
     /// <remarks>
@@ -204,16 +212,16 @@ internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
         return new(records, Lsn.TryParse(end, out var lsn) ? lsn : Lsn.Unknown);
     }
 
-    private static string? Between(string text, string before, string after)
+    private static string? Between(string text, string prefix, string suffix)
     {
-        var start = text.IndexOf(before, StringComparison.Ordinal);
+        var start = text.IndexOf(prefix, StringComparison.Ordinal);
         if (start < 0)
         {
             return null;
         }
 
-        start += before.Length;
-        var end = text.IndexOf(after, start, StringComparison.Ordinal);
+        start += prefix.Length;
+        var end = text.IndexOf(suffix, start, StringComparison.Ordinal);
         return end < 0 ? null : text[start..end];
     }
 }

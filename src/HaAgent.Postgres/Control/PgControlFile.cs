@@ -6,22 +6,25 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>The first fields of <c>global/pg_control</c>, read without starting a program.</summary>
+/// <summary>
+/// The first fields of <c>global/pg_control</c>, read directly instead of through <c>pg_controldata</c>.
+/// </summary>
 /// <remarks>
-/// <c>catalog/pg_control.h</c>: system_identifier 0, pg_control_version 8, state 16, checkPoint 32,
-/// checkPointCopy.ThisTimeLineID 48. These have not moved since PostgreSQL 11. The checksum (CRC-32C over all before
-/// it) ends the structure, at a place that differs between versions: it is searched for, so that a torn read is noticed
-/// whatever the version.
+/// The byte offsets from <c>catalog/pg_control.h</c> are unchanged since PostgreSQL 11: system_identifier 0,
+/// pg_control_version 8, state 16, checkPoint 32, checkPointCopy.ThisTimeLineID 48. The structure ends with a CRC-32C
+/// of all preceding bytes. Its offset depends on the version, so the parser searches for it, and detects a torn read in
+/// any version.
 /// </remarks>
 internal sealed record PgControlFile(string SystemIdentifier, ControlState State, WalPosition Checkpoint)
 {
     public const string RelativePath = "global/pg_control";
 
     private const int ShortestStructure = 200;
-    private const int LongestStructure = 512; // a sector: PostgreSQL keeps the structure inside one
+    private const int LongestStructure = 512; // PostgreSQL keeps the structure within one disk sector.
 
-    /// <exception cref="IOException">It cannot be read, or it is damaged.</exception>
-    /// <exception cref="UnauthorizedAccessException">It may not be read.</exception>
+    /// <summary>Reads and verifies the control file.</summary>
+    /// <exception cref="IOException">The file cannot be read or is corrupt.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to read the file was denied.</exception>
     public static PgControlFile Read(string dataDirectory)
     {
         const int Tries = 5;
@@ -29,7 +32,7 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
         var problem = "";
         for (var i = 0; i < Tries; i++)
         {
-            // PostgreSQL changes the file in place, so a read at the same time may see half of the change. The next read sees all of it.
+            // PostgreSQL updates the file in place, so a concurrent read may be torn. Retry in that case.
             if (TryParse(File.ReadAllBytes(path), out problem) is { } file)
             {
                 return file;
@@ -64,10 +67,10 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
 
         problem = "";
         var timeline = new Timeline(BinaryPrimitives.ReadUInt32LittleEndian(bytes[48..]));
-        return new(
+        return new PgControlFile(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes).ToString(CultureInfo.InvariantCulture),
             (ControlState)state,
-            new(timeline, new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..])))
+            new WalPosition(timeline, new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..])))
         );
     }
 
@@ -90,7 +93,7 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
 }
 
 /// <summary>
-/// The file exists but is not a valid control file: it is damaged, or of an unknown version. Code that does not distinguish this sees an I/O
-/// error.
+/// Thrown if the control file exists but is corrupt or has an unknown version. Callers that do not need the distinction
+/// handle it as an <see cref="IOException"/>.
 /// </summary>
 internal sealed class ControlFileException(string message) : IOException(message);

@@ -4,10 +4,8 @@ using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>The postmaster of one data directory: finds it, signals it, and notices its end.</summary>
-/// <remarks>
-/// Nothing here reads the data directory. All members may be called from any thread and return at once.
-/// </remarks>
+/// <summary>Finds and signals the postmaster of one data directory, and detects its exit.</summary>
+/// <remarks>This class never reads the data directory. All members are thread-safe and do not block.</remarks>
 internal sealed class Postmaster : IDisposable
 {
     private static readonly TimeSpan BetweenOrphans = TimeSpan.FromMilliseconds(2);
@@ -20,8 +18,10 @@ internal sealed class Postmaster : IDisposable
     private volatile IReadOnlyCollection<string> _directories;
     private int _kills;
 
-    /// <param name="dataDirectory">As configured; <see cref="AlsoKnownAs"/> tells its canonical path once a disk has
-    /// been asked.</param>
+    /// <summary>Creates an instance that tracks no process yet.</summary>
+    /// <param name="dataDirectory">
+    /// The configured path. Its canonical form is added later through <see cref="AlsoKnownAs"/>.
+    /// </param>
     public Postmaster(string dataDirectory, KernelEvents events, TimeProvider clock)
     {
         _directories = new HashSet<string>
@@ -31,23 +31,27 @@ internal sealed class Postmaster : IDisposable
         };
         _events = events;
         _clock = clock;
-        _state = new(new ServerProcess.None(Instant.Now(clock)), null, Task.CompletedTask);
+        _state = new(new ServerProcess.None(Instant.Now(clock)), Held: null, Task.CompletedTask);
     }
 
-    /// <summary>Raised on any thread when the process came or went.</summary>
+    /// <summary>Raised on an arbitrary thread when a server process is found or has exited.</summary>
     public event Action? Changed;
 
     public ServerProcess Process => _state.Process;
 
-    /// <summary>Completes when the process held now has ended and all listeners know it. Completed when there is none.</summary>
+    /// <summary>
+    /// Completes after the tracked process has exited and <see cref="Changed"/> has been raised. Already completed if
+    /// no process is tracked.
+    /// </summary>
     public Task Exited => _state.Ended;
 
     /// <summary>
-    /// How often <see cref="Kill"/> was called. A start compares it before and after, because a fence may happen at the same time.
+    /// The number of calls to <see cref="Kill"/>. Starts and promotions compare it before and after their work to
+    /// detect concurrent fencing.
     /// </summary>
     public int Kills => Volatile.Read(ref _kills);
 
-    /// <summary>Another path of the data directory, with symbolic links resolved.</summary>
+    /// <summary>Adds another path of the data directory, with symbolic links resolved.</summary>
     public void AlsoKnownAs(string canonical)
     {
         lock (_gate)
@@ -60,7 +64,8 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Looks for a running postmaster in /proc, without the disk. So it is correct from the agent's first moment.
+    /// Searches /proc for a running postmaster. This needs no disk access, so it works from the moment the agent
+    /// starts.
     /// </summary>
     public void AdoptByScan()
     {
@@ -72,11 +77,12 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Ends the processes that are left of a postmaster which died while no agent watched. They may finish a commit and confirm it to a client
-    /// when another node has long been the leader (S1). And no server can be started while they are there.
+    /// Kills the backends of a postmaster that died while no agent was running. They could acknowledge a commit after
+    /// another node has become the leader (S1 in docs/invariants.md), and they prevent a new server from starting.
     /// </summary>
     /// <returns>
-    /// How many processes there were. Those that hang in the kernel are not waited for, because they can confirm nothing to a client any more.
+    /// The number of processes found. Processes stuck in the kernel are not waited for, because they can no longer
+    /// acknowledge anything.
     /// </returns>
     public async Task<int> EndLeftoversAsync()
     {
@@ -84,14 +90,14 @@ internal sealed class Postmaster : IDisposable
         while (_state.Held is null && Instant.Now(_clock) < until && EndOrphans() is > 0 and var left)
         {
             most = Math.Max(most, left);
-            await Task.Delay(BetweenOrphans, _clock).ConfigureAwait(false);
+            await Task.Delay(BetweenOrphans, _clock);
         }
 
         return most;
     }
 
-    /// <summary>Holds the process that the pid file names, if it really is the postmaster.</summary>
-    /// <param name="file">As just read; null: there is none.</param>
+    /// <summary>Tracks the process named in the PID file, if it really is the postmaster.</summary>
+    /// <param name="file">The freshly read PID file, or null if there is none.</param>
     public void Adopt(PostmasterPidFile? file)
     {
         if (file is not null && _state.Held is null)
@@ -102,7 +108,7 @@ internal sealed class Postmaster : IDisposable
         IdentifyDirectory();
     }
 
-    /// <summary>Holds a process that was just started; false when this directory has another server.</summary>
+    /// <summary>Tracks a process that was just started. Returns false if another server is already tracked.</summary>
     public bool AdoptStarted(HeldProcess held)
     {
         // The observer may have found it through its pid file already.
@@ -110,11 +116,12 @@ internal sealed class Postmaster : IDisposable
             || (_state.Process is ServerProcess.Running running && running.Pid == held.Pid);
     }
 
-    /// <summary>The pid of the last postmaster that was seen to end; 0 when none was.</summary>
+    /// <summary>The PID of the last postmaster that exited, or 0 if none has.</summary>
     public int LastPid { get; private set; }
 
     /// <summary>
-    /// Whether a pid belongs to a process that is no server of this directory: an unrelated one, or the dead postmaster, until init has removed it.
+    /// Whether the PID belongs to a process that is not a server of this directory: either an unrelated process, or the
+    /// dead postmaster that init has not reaped yet.
     /// </summary>
     public bool IsTakenByAnother(int pid)
     {
@@ -122,7 +129,9 @@ internal sealed class Postmaster : IDisposable
         return handle is not null && !IsMember(pid);
     }
 
-    /// <summary>False when there is no postmaster. A single-user process is never signalled.</summary>
+    /// <summary>
+    /// Signals the postmaster. Returns false if there is none. A single-user backend is never signaled.
+    /// </summary>
     public bool Signal(int signal) =>
         _state is { Process: ServerProcess.Running, Held: { } held } && held.Signal(signal);
 
@@ -135,7 +144,8 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// True when a client backend is there. If the quick check finds none, the exact check follows.
+    /// Whether any client backend exists. Checks the postmaster's children first, which is cheap, and then all
+    /// processes.
     /// </summary>
     public bool HasClientBackends(string clusterName)
     {
@@ -144,15 +154,15 @@ internal sealed class Postmaster : IDisposable
             return true;
         }
 
-        // Processes of a killed postmaster may still finish their work: look for them by their directory.
+        // Backends of a killed postmaster may still be running. Find them by their working directory.
         return Members().Exists(member => BackendTitle.IsClient(member.Title, clusterName));
     }
 
-    /// <summary>Titles of the postmaster's processes; none when there is no postmaster.</summary>
+    /// <summary>Returns the titles of the postmaster's children, or an empty list if there is no postmaster.</summary>
     public List<string> ChildTitles() =>
         _state.Process is ServerProcess.Running running ? ProcScan.ChildTitles(running.Pid) : [];
 
-    /// <summary>The postmaster's processes; none when there is no postmaster.</summary>
+    /// <summary>Returns the postmaster's children, or an empty list if there is no postmaster.</summary>
     public List<ProcEntry> Children() =>
         _state.Process is ServerProcess.Running running
             ?
@@ -175,8 +185,11 @@ internal sealed class Postmaster : IDisposable
 
     private bool IsMember(int pid) => ProcScan.IsMember(pid, _directories, _state.Directory);
 
-    /// <summary>Records where the held postmaster works, so that a rename does not hide its processes.</summary>
-    /// <remarks>A newly spawned postmaster has not entered the directory yet; a later call records it.</remarks>
+    /// <summary>
+    /// Records the device and inode of the postmaster's working directory, so that its processes are still found after
+    /// the directory is renamed.
+    /// </summary>
+    /// <remarks>A newly spawned postmaster has not entered the directory yet. A later call records it.</remarks>
     private void IdentifyDirectory()
     {
         var state = _state;
@@ -196,7 +209,7 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <remarks>
-    /// The process is held first and checked afterwards, so that the checks are about the process that is held.
+    /// The pidfd is opened before the checks, so that PID reuse cannot make them apply to another process.
     /// </remarks>
     private bool TryHold(int pid, bool singleUser, long? startedAt)
     {
@@ -216,9 +229,10 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <remarks>
-    /// Its working directory and its executable must match. A start time that differs from the file's does not prove that it is another process,
-    /// because a change of the wall clock changes the converted time. Overlooking a running primary would be the worse mistake. So in that case
-    /// the process must be the postmaster among this directory's processes.
+    /// The working directory and the executable must match. A start time that differs from the PID file is not
+    /// conclusive, because a change of the wall clock shifts the computed time, and overlooking a running primary would
+    /// be the worse error. In that case the process is accepted if it is the postmaster among this directory's
+    /// processes.
     /// </remarks>
     private bool IsServer(int pid, bool singleUser, long? startedAt)
     {
@@ -253,7 +267,7 @@ internal sealed class Postmaster : IDisposable
 
         Changed?.Invoke();
 
-        // Register only now: the process may have ended already, and then this runs at once.
+        // Register the continuation last: it runs immediately if the process has already exited.
         held.Exited.ContinueWith(
             _ => EndAsync(held, ended),
             CancellationToken.None,
@@ -264,25 +278,25 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <remarks>
-    /// When its postmaster was killed, a backend notices that only when it next waits for something. Before that it may finish its commit and
-    /// confirm it to the client. So the server has ended only when no process is left. Until then nothing is started here, and the leader key is
-    /// not given away (S1).
+    /// A backend notices the death of its postmaster only when it next waits. Until then it can finish a commit and
+    /// acknowledge it. The server therefore counts as stopped only when none of its processes remain. Before that, no
+    /// server is started here and the leader lock is not released (S1 in docs/invariants.md).
     /// </remarks>
     private async Task EndAsync(HeldProcess held, TaskCompletionSource ended)
     {
         while (_state.Process is ServerProcess.Running && EndOrphans() > 0)
         {
-            await Task.Delay(BetweenOrphans, _clock).ConfigureAwait(false);
+            await Task.Delay(BetweenOrphans, _clock);
         }
 
         lock (_gate)
         {
             LastPid = held.Pid;
-            _state = new(new ServerProcess.None(Instant.Now(_clock)), null, ended.Task);
+            _state = new(new ServerProcess.None(Instant.Now(_clock)), Held: null, ended.Task);
             held.Dispose();
         }
 
-        // In this order, so that whoever has waited for the end finds it in the next reading.
+        // Raise the event first, so that code waiting for the exit sees it in the next reading.
         try
         {
             Changed?.Invoke();
@@ -294,10 +308,11 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Processes whose postmaster is gone. A server that somebody has started in the meantime is left alone. A backend that has read nothing
-    /// from its client yet, or is just ending, has no title of its own. But it is a mere fork, which a postmaster never is.
+    /// Kills the processes whose postmaster is gone, but not a server that was started in the meantime. A backend that
+    /// is just starting or exiting has no title of its own. It is recognized as a fork without exec, which a postmaster
+    /// never is.
     /// </summary>
-    /// <returns>How many there were.</returns>
+    /// <returns>The number of processes found.</returns>
     private int EndOrphans()
     {
         var orphans = Members()
@@ -315,6 +330,6 @@ internal sealed class Postmaster : IDisposable
         }
     }
 
-    /// <param name="Directory">Device and inode of the held postmaster's working directory; zeros if unknown.</param>
+    /// <param name="Directory">Device and inode of the tracked postmaster's working directory; zeros if unknown.</param>
     private sealed record State(ServerProcess Process, HeldProcess? Held, Task Ended, (long, long) Directory = default);
 }

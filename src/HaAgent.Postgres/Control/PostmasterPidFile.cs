@@ -3,14 +3,18 @@ using System.Globalization;
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
-/// What <c>postmaster.pid</c> says. PostgreSQL documentation, "Database File Layout"; <c>pidfile.h</c>.
+/// The content of <c>postmaster.pid</c>. See "Database File Layout" in the PostgreSQL manual, and <c>pidfile.h</c>.
 /// </summary>
-/// <param name="Pid">Positive.</param>
-/// <param name="IsSingleUser">A stand-alone backend wrote it (it writes its pid negative).</param>
-/// <param name="StartedAt">Seconds since the epoch; 0 when not written yet.</param>
-/// <param name="Port">0 when not written yet.</param>
-/// <param name="SocketDirectory">The first one; empty when there is none or not written yet.</param>
-/// <param name="ListenAddress">The first one; <c>*</c> for all; empty when none or not written yet.</param>
+/// <param name="Pid">The process ID, always positive.</param>
+/// <param name="IsSingleUser">
+/// Whether a single-user backend wrote the file, which it indicates by a negative PID.
+/// </param>
+/// <param name="StartedAt">The start time in seconds since the epoch, or 0 if not written yet.</param>
+/// <param name="Port">The port, or 0 if not written yet.</param>
+/// <param name="SocketDirectory">The first socket directory. Empty if there is none or it is not written yet.</param>
+/// <param name="ListenAddress">
+/// The first listen address, or <c>*</c> for all. Empty if there is none or it is not written yet.
+/// </param>
 internal sealed record PostmasterPidFile(
     int Pid,
     bool IsSingleUser,
@@ -23,10 +27,10 @@ internal sealed record PostmasterPidFile(
 {
     public const string Name = "postmaster.pid";
 
-    /// <summary>The server's major version, from <c>PG_VERSION</c> beside this file; may be unknown.</summary>
+    /// <summary>The server's major version from <c>PG_VERSION</c>. Unknown if that file cannot be read.</summary>
     public PostgresVersion Version { get; init; }
 
-    /// <summary>Null when the file is missing or holds no pid (it is just being written).</summary>
+    /// <summary>Returns null if the file is missing or does not contain a PID yet.</summary>
     public static PostmasterPidFile? TryRead(string dataDirectory)
     {
         try
@@ -86,10 +90,10 @@ internal enum PostmasterStatus
 {
     Starting,
 
-    /// <summary>Accepts connections as primary, or as a standby that needs no hot standby.</summary>
+    /// <summary>The server accepts connections.</summary>
     Ready,
 
-    /// <summary>Accepts read-only connections.</summary>
+    /// <summary>The server is in recovery with <c>hot_standby</c> off, and accepts no connections.</summary>
     Standby,
     Stopping,
 }

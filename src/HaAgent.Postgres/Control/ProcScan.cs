@@ -5,23 +5,26 @@ using HaAgent.Guard;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>One process that works in a data directory.</summary>
-/// <param name="Title">Its command line with blanks between the words; PostgreSQL's children write what they are
-/// there.</param>
-/// <param name="IsSingleUser">Whether it was started with <c>--single</c>.</param>
+/// <summary>A PostgreSQL process, as found in <c>/proc</c>.</summary>
+/// <param name="Title">
+/// The command line, with spaces between arguments. The postmaster's children replace it with a description of their
+/// role.
+/// </param>
+/// <param name="IsSingleUser">Whether the process was started with <c>--single</c>.</param>
 internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, bool IsSingleUser = false)
 {
     /// <summary>
-    /// A child of a postmaster: it calls itself <c>postgres: ...</c>. A postmaster's title is its command line.
+    /// Whether the title has the form <c>postgres: ...</c> that the children of a postmaster use. The postmaster's own
+    /// title is its command line.
     /// </summary>
     public bool IsChild => Title.StartsWith("postgres: ", StringComparison.Ordinal);
 }
 
 /// <summary>Finds the processes of a data directory through <c>/proc</c> only.</summary>
 /// <remarks>
-/// Nothing here reads the data directory: <c>/proc/PID/cwd</c> is answered from the kernel's
-/// memory, so it works while the disk hangs. PostgreSQL's processes all work in their data directory; archive commands
-/// do so too, but are not called postgres. They are ended by <see cref="Guard.ServerProcesses"/>.
+/// The kernel resolves <c>/proc/PID/cwd</c> from memory, so these methods work while the disk hangs. All PostgreSQL
+/// processes use the data directory as their working directory. Archive commands do so too, but they are not named
+/// postgres and are not reported here. <see cref="Guard.ServerProcesses"/> kills those.
 /// </remarks>
 internal static partial class ProcScan
 {
@@ -49,14 +52,17 @@ internal static partial class ProcScan
         return found;
     }
 
-    /// <summary>Whether the process works in one of the directories and is a PostgreSQL program.</summary>
+    /// <summary>
+    /// Whether the process is a PostgreSQL executable whose working directory is one of <paramref name="directories"/>.
+    /// </summary>
     public static bool IsMember(int pid, IReadOnlyCollection<string> directories, (long, long) known = default) =>
         DirectoryMatch.IsServerIn(pid, Utf8(directories), known);
 
     /// <summary>The postmaster among <paramref name="members"/>; null when there is none.</summary>
     public static ProcEntry? PostmasterOf(List<ProcEntry> members)
     {
-        // A new process that has not set its title yet still looks like its parent. So the postmaster is the one whose parent is not a member.
+        // A new child that has not set its title yet looks like its parent. The postmaster is therefore the process
+        // whose parent is not in the list.
         foreach (var member in members)
         {
             if (
@@ -73,11 +79,11 @@ internal static partial class ProcScan
         return null;
     }
 
-    /// <summary>Where the servers on this host work, as far as this user may know.</summary>
+    /// <summary>Returns the data directories of all servers on this host that are visible to this user.</summary>
     public static List<string> DataDirectories() =>
         [.. Pids().Where(IsPostgres).Select(WorkingDirectory).OfType<string>().Distinct()];
 
-    /// <summary>The children of a process, by a look at all processes.</summary>
+    /// <summary>Returns the children of a process by scanning all processes.</summary>
     public static List<int> ChildrenOf(int parent) => [.. Pids().Where(pid => ParentOf(pid) == parent)];
 
     /// <summary>Titles of the children of a process. Much cheaper than a scan of all processes.</summary>
@@ -102,11 +108,12 @@ internal static partial class ProcScan
     }
 
     /// <summary>
-    /// Seconds since the epoch at which the process started, by the present wall clock; null when it is gone.
+    /// Returns the start time in seconds since the epoch, relative to the current wall clock, or null if the process
+    /// has exited.
     /// </summary>
     public static double? StartTime(int pid)
     {
-        // Field 22, after the last ')' because the name in parentheses may hold anything. In clock ticks since boot.
+        // Field 22 of /proc/PID/stat is the start time in clock ticks since boot.
         const double TicksPerSecond = 100; // USER_HZ, fixed for user space on every Linux architecture in use
         var fields = StatFields(pid);
         if (
@@ -131,7 +138,7 @@ internal static partial class ProcScan
         return null;
     }
 
-    /// <summary>A copy of its parent that has executed no program of its own, as a postmaster's children are.</summary>
+    /// <summary>Whether the process was forked without a following exec, as the children of a postmaster are.</summary>
     public static bool IsFork(int pid)
     {
         const int ForkedOnly = 0x40; // PF_FORKNOEXEC, in field 9
@@ -140,7 +147,7 @@ internal static partial class ProcScan
             && (flags & ForkedOnly) != 0;
     }
 
-    /// <summary>What the process has read from files so far; 0 when that cannot be told.</summary>
+    /// <summary>Returns the number of bytes that the process has read, or 0 if that is unavailable.</summary>
     public static long BytesRead(int pid)
     {
         const string Field = "rchar: "; // proc(5), the first line of /proc/PID/io
@@ -165,7 +172,9 @@ internal static partial class ProcScan
         return link is not null && link.EndsWith(Deleted, StringComparison.Ordinal) ? link[..^Deleted.Length] : link;
     }
 
-    /// <summary>By executable; by name where the link cannot be read.</summary>
+    /// <summary>
+    /// Checks the name of the executable, or the command name if <c>/proc/PID/exe</c> cannot be read.
+    /// </summary>
     public static bool IsPostgres(int pid)
     {
         var executable = ReadLink(pid, "exe");
@@ -174,7 +183,7 @@ internal static partial class ProcScan
             return Encoding.UTF8.GetString(ReadSmall(pid, "comm")).TrimEnd('\n') is "postgres" or "postmaster";
         }
 
-        // Packages replace the file under a running server: the link then ends in " (deleted)".
+        // After a package upgrade replaces the executable of a running server, the link ends in " (deleted)".
         var name = executable.EndsWith(Deleted, StringComparison.Ordinal) ? executable[..^Deleted.Length] : executable;
         return name[(name.LastIndexOf('/') + 1)..] is "postgres" or "postmaster";
     }
@@ -190,10 +199,17 @@ internal static partial class ProcScan
             ? parent
             : 0;
 
-    /// <summary>In clock ticks, with that of its children that have ended: fields 14 to 17 in proc(5). 0 when it is gone.</summary>
+    /// <summary>
+    /// Returns the CPU time in clock ticks, including exited children (fields 14 to 17 in proc(5)), or 0 if the process
+    /// has exited.
+    /// </summary>
     public static long ProcessorTicks(int pid) =>
         StatFields(pid).Skip(11).Take(4).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
 
+    /// <summary>
+    /// Returns the fields of <c>/proc/PID/stat</c> from field 3 on. Field 2, the command name in parentheses, may
+    /// contain any character, so parsing starts after the last closing parenthesis.
+    /// </summary>
     private static string[] StatFields(int pid)
     {
         var text = Encoding.UTF8.GetString(ReadSmall(pid, "stat"));
@@ -214,7 +230,7 @@ internal static partial class ProcScan
         }
     }
 
-    /// <summary>Empty when the process is gone or belongs to somebody else.</summary>
+    /// <summary>Returns an empty array if the process has exited or belongs to another user.</summary>
     private static byte[] ReadSmall(int pid, string name)
     {
         try

@@ -4,37 +4,44 @@ using System.Text;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>A program to run to its end. It gets a list of arguments and no shell, so nothing has to be quoted and nothing can be injected.</summary>
+/// <summary>
+/// A command to run to completion. It is started without a shell, so arguments need no quoting and cannot inject
+/// commands.
+/// </summary>
 internal sealed record Command(string Program, IReadOnlyList<string> Arguments)
 {
-    /// <summary>Added to the cleaned environment.</summary>
+    /// <summary>Variables to add to the <see cref="CleanEnvironment"/>.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// False where the program's result depends on the locale (initdb); otherwise we read untranslated output.
+    /// Whether to run in the C locale, so that the output can be parsed. False for commands whose result depends on the
+    /// locale, such as initdb.
     /// </summary>
     public bool PlainLocale { get; init; } = true;
 
-    /// <summary>Null: the agent's own.</summary>
+    /// <summary>The working directory, or null to use the agent's.</summary>
     public string? WorkingDirectory { get; init; }
 
-    /// <summary>What it reads; short enough for a pipe to take at once (64 KiB).</summary>
+    /// <summary>The standard input. It must fit into the pipe buffer (64 KiB).</summary>
     public string Input { get; init; } = "";
 
     public string Name => Path.GetFileName(Program);
 }
 
-/// <param name="ExitCode">Null when it did not end by itself: killed at the deadline, or never started.</param>
+/// <summary>The exit code and output of a <see cref="Command"/>.</summary>
+/// <param name="ExitCode">Null if the command timed out or could not be started.</param>
 /// <param name="Output">The last part of standard output.</param>
-/// <param name="Error">The last part of standard error, or why it could not be started.</param>
+/// <param name="Error">The last part of standard error, or the reason why there is no exit code.</param>
 internal sealed record ProcessResult(int? ExitCode, string Output, string Error)
 {
     public bool Succeeded => ExitCode == 0;
 
-    /// <summary>Characters of a complaint. Enough for the last lines, and no burden for a log or an answer.</summary>
+    /// <summary>
+    /// In characters. Enough for the last lines of output, and short enough for a log entry or a REST response.
+    /// </summary>
     private const int LongestComplaint = 2000;
 
-    /// <summary>For the operator: what the program said last.</summary>
+    /// <summary>The exit code and the last output, for error messages.</summary>
     public string Complaint
     {
         get
@@ -46,16 +53,16 @@ internal sealed record ProcessResult(int? ExitCode, string Output, string Error)
     }
 }
 
-/// <summary>Runs programs to their end.</summary>
+/// <summary>Runs commands to completion and captures their output.</summary>
 internal sealed class ProcessRunner(TimeProvider clock)
 {
     private const int KeptCharacters = 256 * 1024;
     private static readonly TimeSpan StreamsCloseWithin = TimeSpan.FromSeconds(2);
 
-    /// <returns>Its result; after <paramref name="timeout"/> it is killed with its children and has no exit
-    /// code.</returns>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled; the whole tree was
-    /// killed.</exception>
+    /// <summary>
+    /// Runs the command. After <paramref name="timeout"/>, its process tree is killed and the result has no exit code.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The call was canceled, and the process tree was killed.</exception>
     public async Task<ProcessResult> RunAsync(Command command, TimeSpan timeout, CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();
@@ -66,12 +73,16 @@ internal sealed class ProcessRunner(TimeProvider clock)
         }
         catch (Win32Exception e)
         {
-            return new(null, "", $"{command.Program} could not be started: {e.Message}");
+            return new ProcessResult(
+                ExitCode: null,
+                Output: "",
+                $"{command.Program} could not be started: {e.Message}"
+            );
         }
 
         if (command.Input.Length > 0)
         {
-            await process.StandardInput.WriteAsync(command.Input).ConfigureAwait(false);
+            await process.StandardInput.WriteAsync(command.Input);
         }
 
         process.StandardInput.Close();
@@ -81,24 +92,20 @@ internal sealed class ProcessRunner(TimeProvider clock)
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
         {
-            await process.WaitForExitAsync(either.Token).ConfigureAwait(false);
+            await process.WaitForExitAsync(either.Token);
         }
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
             stop.ThrowIfCancellationRequested();
-            return new(
-                null,
-                await WithinAsync(output).ConfigureAwait(false),
-                $"{command.Name} did not end within {timeout.TotalSeconds:0} s"
+            return new ProcessResult(
+                ExitCode: null,
+                await WithinAsync(output),
+                $"{command.Name} did not finish within {timeout.TotalSeconds:0} s"
             );
         }
 
-        return new(
-            process.ExitCode,
-            await WithinAsync(output).ConfigureAwait(false),
-            await WithinAsync(error).ConfigureAwait(false)
-        );
+        return new ProcessResult(process.ExitCode, await WithinAsync(output), await WithinAsync(error));
     }
 
     private static ProcessStartInfo StartInfo(Command command)
@@ -119,7 +126,7 @@ internal sealed class ProcessRunner(TimeProvider clock)
 
         if (command.PlainLocale)
         {
-            // We read its output; a translated one would not parse.
+            // Translated output could not be parsed.
             start.Environment["LC_ALL"] = "C";
             start.Environment["LANG"] = "C";
         }
@@ -128,13 +135,13 @@ internal sealed class ProcessRunner(TimeProvider clock)
     }
 
     /// <summary>
-    /// A child that continues to run (a daemon started by a script) may keep the streams open. It is not waited for.
+    /// Waits briefly for the end of a stream. A daemon started by a script may keep the stream open indefinitely.
     /// </summary>
     private async Task<string> WithinAsync(Task<string> tail)
     {
         try
         {
-            return await tail.WaitAsync(StreamsCloseWithin, clock).ConfigureAwait(false);
+            return await tail.WaitAsync(StreamsCloseWithin, clock);
         }
         catch (TimeoutException)
         {
@@ -149,7 +156,7 @@ internal sealed class ProcessRunner(TimeProvider clock)
         try
         {
             int read;
-            while ((read = await reader.ReadAsync(buffer, CancellationToken.None).ConfigureAwait(false)) > 0)
+            while ((read = await reader.ReadAsync(buffer, CancellationToken.None)) > 0)
             {
                 kept.Append(buffer, 0, read);
                 if (kept.Length > 2 * KeptCharacters)
@@ -160,11 +167,11 @@ internal sealed class ProcessRunner(TimeProvider clock)
         }
         catch (IOException)
         {
-            // The stream broke with its process: what was read counts.
+            // The pipe broke. Return what was read so far.
         }
         catch (ObjectDisposedException)
         {
-            // WithinAsync does not wait for it any more.
+            // The caller has stopped waiting and disposed the process.
         }
 
         return kept.Length > KeptCharacters

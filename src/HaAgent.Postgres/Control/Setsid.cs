@@ -2,7 +2,7 @@ using HaAgent.Postgres.Config;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Finds util-linux's <c>setsid</c>, by which the postmaster gets a session of its own.</summary>
+/// <summary>Locates util-linux's <c>setsid</c>, which starts the postmaster in a new session.</summary>
 internal static class Setsid
 {
     public static string? Find() =>

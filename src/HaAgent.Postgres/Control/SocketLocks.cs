@@ -3,17 +3,17 @@ using HaAgent.Postgres.Config;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Removes lock files of Unix sockets (<c>.s.PGSQL.PORT.lock</c>) that no server holds any more.</summary>
+/// <summary>Removes stale Unix socket lock files (<c>.s.PGSQL.PORT.lock</c>).</summary>
 /// <remarks>
-/// A server refuses to start while a process with the pid in the file is alive, whatever program that is. Base backups and <c>pg_rewind</c> copy
-/// the leader's file with the leader's pid, and a killed server leaves its own file.
+/// A server refuses to start while any process has the PID in the lock file. Base backups and <c>pg_rewind</c> copy the
+/// leader's lock file, and a killed server leaves its own behind.
 /// </remarks>
 internal static class SocketLocks
 {
     private const string Prefix = ".s.PGSQL.";
     private const string Suffix = ".lock";
 
-    /// <summary>In a data directory without a server, such a file is a copy, or a killed server has left it.</summary>
+    /// <summary>Removes all socket and lock files from a data directory in which no server is running.</summary>
     public static void ClearDataDirectory(string dataDirectory)
     {
         foreach (var file in Directory.EnumerateFiles(dataDirectory, Prefix + "*"))
@@ -22,8 +22,8 @@ internal static class SocketLocks
         }
     }
 
-    /// <summary>Makes the socket directories ready for a server that is about to start.</summary>
-    /// <param name="list">The value of <c>unix_socket_directories</c>; null: where it is not set.</param>
+    /// <summary>Prepares the socket directories for a server that is about to start.</summary>
+    /// <param name="list">The value of <c>unix_socket_directories</c>, or null if it is not set.</param>
     public static void Prepare(string? list, int port, PostgresOptions options)
     {
         var real = UnixFile.Canonical(options.DataDirectory) ?? options.DataDirectory;
@@ -32,7 +32,7 @@ internal static class SocketLocks
             && ProcScan.IsMember(running.Pid, [options.DataDirectory, real])
         )
         {
-            return; // somebody has just started a server by hand, and the files belong to it
+            return; // A server was just started manually, and the files belong to it.
         }
 
         ClearDataDirectory(real);
@@ -56,8 +56,10 @@ internal static class SocketLocks
         }
     }
 
-    /// <summary>Its first line holds the postmaster's number, the second its data directory.</summary>
-    /// <param name="own">Names of a data directory that has no server now.</param>
+    /// <summary>
+    /// Checks a lock file. Its first line is the postmaster's PID, and its second line is the data directory.
+    /// </summary>
+    /// <param name="own">The paths of the local data directory, in which no server is running.</param>
     private static bool IsStale(string[] lines, string[] own)
     {
         if (

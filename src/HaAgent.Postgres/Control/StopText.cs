@@ -2,16 +2,17 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>What a stopping server waits for, in an operator's words.</summary>
+/// <summary>Describes what a server that is shutting down is waiting for.</summary>
 internal static class StopText
 {
     private const string WalSender = "walsender ";
     private const string Archiver = "archiver ";
 
-    /// <param name="titles">Of the postmaster's processes.</param>
+    /// <summary>Returns a phrase that completes "waiting for".</summary>
+    /// <param name="titles">The titles of the postmaster's children.</param>
     /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
-    /// <param name="state">What the control file says; null: nothing that can be read.</param>
-    /// <param name="toArchive">WAL files that wait for the archiver.</param>
+    /// <param name="state">The state in the control file, or null if the file cannot be read.</param>
+    /// <param name="toArchive">The number of WAL segments waiting for the archiver.</param>
     public static string Of(
         IReadOnlyCollection<string> titles,
         string clusterName,
@@ -30,7 +31,7 @@ internal static class StopText
             return "the shutdown checkpoint";
         }
 
-        // Since PostgreSQL 18 the checkpointer ends last, and before that after its checkpoint.
+        // Since PostgreSQL 18 the checkpointer exits last. In earlier versions it exits after its checkpoint.
         if (
             state is ControlState.ShutDown
             || !titles.Any(title => title.Contains("checkpointer", StringComparison.Ordinal))

@@ -5,8 +5,8 @@ namespace HaAgent.Postgres.Control;
 
 /// <summary>Finds the end of the WAL of a stopped server by reading only its last pages.</summary>
 /// <remarks>
-/// The result is never lower than a flush LSN that the server reported, so every doubt is resolved upwards.
-/// <c>XLogRecord</c> in <c>access/xlogrecord.h</c>: xl_tot_len 0, xl_prev 8, xl_info 16, xl_rmid 17.
+/// The result must never be lower than a flush LSN that the server reported, so the higher LSN is chosen when in doubt.
+/// Byte offsets in <c>XLogRecord</c> (<c>access/xlogrecord.h</c>): xl_tot_len 0, xl_prev 8, xl_info 16, xl_rmid 17.
 /// </remarks>
 internal static class WalEndReader
 {
@@ -17,8 +17,10 @@ internal static class WalEndReader
     /// <summary>Bounds the search for the start of a record, which may be a gigabyte long.</summary>
     private const int MostPages = 128;
 
-    /// <summary>Blocks on the disk, so only the disk thread may call it.</summary>
-    /// <returns><see cref="WalPosition.Unknown"/> if the WAL is missing or unreadable. Nothing is thrown.</returns>
+    /// <summary>Returns the end of WAL. Performs blocking I/O, so call it only on the disk thread.</summary>
+    /// <returns>
+    /// <see cref="WalPosition.Unknown"/> if the WAL is missing or unreadable. I/O errors are not thrown.
+    /// </returns>
     public static WalPosition Read(string dataDirectory, string systemIdentifier)
     {
         try
@@ -31,7 +33,8 @@ internal static class WalEndReader
 
             var end = EndOfRecords(ReadLastPages(segment, last), segment.Size);
 
-            // If the records end before the last page, an earlier page is damaged and says nothing about the last one.
+            // If the records end before the last page, an earlier page is corrupt, so assume that the last page is
+            // full.
             return new(segment.Timeline, new(end > last.Start ? end : last.End));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -106,7 +109,7 @@ internal static class WalEndReader
 
     /// <remarks>
     /// A primary fills the rest of its last page with zeros. A standby writes only the bytes that it receives, so
-    /// records from the earlier use of a recycled segment may follow. Only <c>xl_prev</c> tells them from new ones.
+    /// records from the earlier use of a recycled segment may follow. Only <c>xl_prev</c> identifies them as stale.
     /// </remarks>
     private static bool IsRecord(ReadOnlySpan<byte> header, ulong position, ulong? previous)
     {

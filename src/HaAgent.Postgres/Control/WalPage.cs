@@ -25,7 +25,7 @@ internal sealed class WalPage(byte[] bytes)
     /// <summary>The LSN of the first byte after the page header.</summary>
     public ulong DataStart => Start + (ulong)((Info & HasLongHeader) != 0 ? LongHeaderSize : ShortHeaderSize);
 
-    /// <summary>The page begins with the rest of a record from the previous page.</summary>
+    /// <summary>Whether the page begins with the rest of a record from the previous page.</summary>
     public bool ContinuesRecord => (Info & FirstIsContinuation) != 0;
 
     /// <summary>The LSN after the continued record; <see cref="End"/> or more if no record can begin here.</summary>

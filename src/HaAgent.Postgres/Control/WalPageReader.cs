@@ -5,12 +5,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>A file in <c>pg_wal</c> whose first page holds the WAL that its name stands for.</summary>
+/// <summary>Reads WAL pages, starting from a segment whose first page header matches its file name.</summary>
 /// <remarks>
 /// <c>XLogLongPageHeaderData</c> in <c>access/xlog_internal.h</c>: xlp_sysid 24, xlp_seg_size 32, xlp_xlog_blcksz 36.
 /// All methods block on the disk, and throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.
 /// </remarks>
-/// <param name="Start">The LSN of its first byte.</param>
+/// <param name="Start">The LSN of the segment's first byte.</param>
 /// <param name="Size">The value of <c>wal_segment_size</c>, in bytes.</param>
 /// <param name="Magic">The value of <c>xlp_magic</c>, which depends on the PostgreSQL version.</param>
 internal sealed record WalPageReader(

@@ -13,7 +13,7 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
     /// <summary>The offset of <c>xlp_pageaddr</c> in a page header (<c>access/xlog_internal.h</c>).</summary>
     private const int PageAddressOffset = 8;
 
-    /// <summary>The name under which <c>pg_waldump</c> looks for it: without <c>.partial</c>.</summary>
+    /// <summary>The file name without a <c>.partial</c> suffix, as <c>pg_waldump</c> expects it.</summary>
     public string Name => Path.GetFileName(FilePath)[..NameLength];
 
     public Lsn End => new(Start.Value + (ulong)Size);
@@ -43,7 +43,8 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
 
         using var first = File.OpenRead(FilePath);
         using var second = copy.OpenRead();
-        var (left, right) = (new byte[1 << 16], new byte[1 << 16]); // every segment size is a multiple
+        // Every segment size is a multiple of the buffer size.
+        var (left, right) = (new byte[1 << 16], new byte[1 << 16]);
         for (var offset = 0L; offset < Size; offset += left.Length)
         {
             first.ReadExactly(left);

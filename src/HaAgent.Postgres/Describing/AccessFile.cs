@@ -2,7 +2,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Describing;
 
-/// <summary>The rules of a running server's <c>pg_hba.conf</c> and <c>pg_ident.conf</c>, without comments.</summary>
+/// <summary>
+/// Reads the rules of a running server's <c>pg_hba.conf</c> and <c>pg_ident.conf</c>, without comments.
+/// </summary>
 internal static class AccessFile
 {
     private static readonly string[] Connections =

@@ -2,7 +2,10 @@ using System.Text;
 
 namespace HaAgent.Postgres.Describing;
 
-/// <summary>How an operator names a server to libpq's programs: a connection string, and the <c>PG*</c> variables for what it leaves out.</summary>
+/// <summary>
+/// Parses connection settings as libpq does: from a connection string, with the <c>PG*</c> environment variables as
+/// defaults.
+/// </summary>
 public static class LibpqSettings
 {
     private static readonly (string Key, string Variable)[] Known =
@@ -24,17 +27,15 @@ public static class LibpqSettings
         ("sslnegotiation", "PGSSLNEGOTIATION"),
     ];
 
-    /// <param name="dsn"><c>key=value …</c> or <c>postgresql://user@host:port/dbname?key=value</c>; null: the environment alone.</param>
-    /// <returns>Settings by libpq's names; null when the text is not a connection string.</returns>
+    /// <summary>Combines a connection string with the environment.</summary>
+    /// <param name="dsn">
+    /// <c>key=value …</c> or <c>postgresql://user@host:port/dbname?key=value</c>. Null to use only the environment.
+    /// </param>
+    /// <returns>The settings by libpq keyword, or null if <paramref name="dsn"/> is malformed.</returns>
     public static Dictionary<string, string>? Read(string? dsn, IReadOnlyDictionary<string, string> environment)
     {
         ArgumentNullException.ThrowIfNull(environment);
-        var settings =
-            dsn is null ? []
-            : dsn.StartsWith("postgres://", StringComparison.Ordinal)
-            || dsn.StartsWith("postgresql://", StringComparison.Ordinal)
-                ? FromUrl(dsn)
-            : FromWords(dsn);
+        var settings = dsn is null ? [] : Parse(dsn);
         foreach (var (key, variable) in Known)
         {
             if (
@@ -48,6 +49,14 @@ public static class LibpqSettings
         }
 
         return settings;
+    }
+
+    private static Dictionary<string, string>? Parse(string dsn)
+    {
+        var isUri =
+            dsn.StartsWith("postgres://", StringComparison.Ordinal)
+            || dsn.StartsWith("postgresql://", StringComparison.Ordinal);
+        return isUri ? FromUrl(dsn) : FromWords(dsn);
     }
 
     private static Dictionary<string, string>? FromUrl(string url)
@@ -92,7 +101,10 @@ public static class LibpqSettings
         }
     }
 
-    /// <summary>A value may stand in single quotes; a backslash takes the next character as it is.</summary>
+    /// <summary>
+    /// Parses the keyword/value form. A value may be enclosed in single quotes, and a backslash escapes the next
+    /// character.
+    /// </summary>
     private static Dictionary<string, string>? FromWords(string text)
     {
         var settings = new Dictionary<string, string>(StringComparer.Ordinal);

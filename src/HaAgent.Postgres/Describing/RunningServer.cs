@@ -8,12 +8,16 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Describing;
 
-/// <summary>Reads from a server on this machine what an agent must know to take it over.</summary>
+/// <summary>
+/// The properties of a running local server that are needed to generate an agent configuration for it.
+/// </summary>
 /// <param name="Settings">
-/// By name: the settings from its files, its command line and its environment, and those that must be equal on all members.
+/// The parameters set by its files, command line and environment, and those that must be equal on all members.
 /// </param>
-/// <param name="ReplicationUser">The one role that may replicate and is no superuser; null: there is none, or there are several.</param>
-/// <param name="BinDirectory">Of the program that runs.</param>
+/// <param name="ReplicationUser">
+/// The only replication role that is not a superuser. Null if there is none or more than one.
+/// </param>
+/// <param name="BinDirectory">The directory of the running <c>postgres</c> executable.</param>
 public sealed record RunningServer(
     PostgresVersion Version,
     ImmutableSortedDictionary<string, string> Settings,
@@ -25,16 +29,19 @@ public sealed record RunningServer(
 
     public string DataDirectory => Settings["data_directory"];
 
-    /// <summary>The name that somebody gave to the cluster; null: nobody did.</summary>
+    /// <summary>The <c>cluster_name</c> that the operator chose, or null if there is none.</summary>
     /// <remarks>
-    /// Debian calls the first server of each machine <c>15/main</c>. With such a scope, two independent databases would be taken for one
-    /// cluster, and the agent of the second one would stop its server.
+    /// Debian's default name, such as <c>15/main</c>, is ignored because it is the same on every host. With that scope,
+    /// two independent databases would be treated as one cluster, and the second agent would stop its server.
     /// </remarks>
     public string? Scope =>
         Settings["cluster_name"] is { Length: > 0 } name && !name.Contains('/', StringComparison.Ordinal) ? name : null;
 
-    /// <param name="connection">See <see cref="LibpqSettings"/>; with <c>user</c>.</param>
-    /// <exception cref="ConfigurationException">It does not answer, or this user has too few rights.</exception>
+    /// <summary>Connects to the server and reads its properties.</summary>
+    /// <param name="connection">The result of <see cref="LibpqSettings.Read"/>. It must contain <c>user</c>.</param>
+    /// <exception cref="ConfigurationException">
+    /// The server is unreachable, or the user lacks the required privileges.
+    /// </exception>
     public static async Task<RunningServer> AskAsync(
         IReadOnlyDictionary<string, string> connection,
         TimeProvider clock,
@@ -42,7 +49,7 @@ public sealed record RunningServer(
     )
     {
         ArgumentNullException.ThrowIfNull(connection);
-        var (version, settings, replicationUser) = await QueryAsync(connection, clock, stop).ConfigureAwait(false);
+        var (version, settings, replicationUser) = await QueryAsync(connection, clock, stop);
         return new(version, settings, replicationUser, ProgramsOf(settings["data_directory"]));
     }
 
@@ -54,27 +61,24 @@ public sealed record RunningServer(
     {
         try
         {
-            var session = await SqlSession.OpenAsync(Source(connection), clock, Patience, stop).ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
+            await using var session = await SqlSession.OpenAsync(Source(connection), clock, Patience, stop);
+            if (await session.QueryAsync(PostgresQueries.IsSuperuser) is not [[true]])
             {
-                if (await session.QueryAsync(PostgresQueries.IsSuperuser).ConfigureAwait(false) is not [[true]])
-                {
-                    throw new ConfigurationException("The provided user does not have superuser privilege");
-                }
-
-                var version = await session.QueryAsync(PostgresQueries.VersionNumber).ConfigureAwait(false);
-                var settings = await session.QueryAsync(PostgresQueries.ConfiguredSettings).ConfigureAwait(false);
-                var users = await session.QueryAsync(PostgresQueries.ReplicationUsers).ConfigureAwait(false);
-                return (
-                    new((int)version[0][0]!),
-                    settings.ToImmutableSortedDictionary(
-                        row => (string)row[0]!,
-                        row => row[1] as string ?? "",
-                        StringComparer.OrdinalIgnoreCase
-                    ),
-                    users is [[string only]] ? only : null
-                );
+                throw new ConfigurationException("The provided user does not have superuser privilege");
             }
+
+            var version = await session.QueryAsync(PostgresQueries.VersionNumber);
+            var settings = await session.QueryAsync(PostgresQueries.ConfiguredSettings);
+            var users = await session.QueryAsync(PostgresQueries.ReplicationUsers);
+            return (
+                new((int)version[0][0]!),
+                settings.ToImmutableSortedDictionary(
+                    row => (string)row[0]!,
+                    row => row[1] as string ?? "",
+                    StringComparer.OrdinalIgnoreCase
+                ),
+                users is [[string only]] ? only : null
+            );
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
@@ -112,7 +116,7 @@ public sealed record RunningServer(
         );
     }
 
-    /// <summary>The folder of the program that the postmaster of this data directory runs from.</summary>
+    /// <summary>Returns the directory of the executable that the data directory's postmaster is running.</summary>
     private static string ProgramsOf(string dataDirectory)
     {
         PostmasterPidFile? file;
@@ -130,7 +134,7 @@ public sealed record RunningServer(
         if (file is null)
         {
             throw new ConfigurationException(
-                $"Failed to obtain postmaster pid from postmaster.pid file: {dataDirectory} is not here. Run this on the server's own machine."
+                $"Failed to obtain postmaster pid from postmaster.pid file: {dataDirectory} is not on this host. Run this on the server's own machine."
             );
         }
 
@@ -148,7 +152,7 @@ public sealed record RunningServer(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new ConfigurationException(
-                $"It is not known from where the server was started: {e.Message.TrimEnd('.')}. Run this as the user that PostgreSQL runs as."
+                $"The server's executable could not be determined: {e.Message.TrimEnd('.')}. Run this as the user that PostgreSQL runs as."
             );
         }
     }

@@ -4,10 +4,16 @@ using HaAgent.Postgres.Config;
 
 namespace HaAgent.Postgres.Describing;
 
-/// <summary>Writes a server's settings into a configuration: those for this machine only, and those that all members share.</summary>
+/// <summary>
+/// Converts a server's settings to an agent configuration, split into local settings and settings that all members
+/// share.
+/// </summary>
 public static class ServerSection
 {
-    /// <summary>Commands, which may hold secrets, and paths of this machine. They never go into the store, which everybody may read.</summary>
+    /// <summary>
+    /// Commands, which may contain secrets, and paths on this host. They are never written to the DCS, which other
+    /// users may be able to read.
+    /// </summary>
     private static readonly HashSet<string> Local = new(StringComparer.OrdinalIgnoreCase)
     {
         "archive_command",
@@ -24,11 +30,14 @@ public static class ServerSection
         "ssl_crl_dir",
     };
 
-    /// <summary>Settings of extensions have a dot in the name. Any of them may be a secret, such as a key or a salt.</summary>
+    /// <summary>
+    /// Extension parameters, whose names contain a dot, are local too. Any of them may be a secret such as a key.
+    /// </summary>
     private static bool IsLocal(string name) => Local.Contains(name) || name.Contains('.', StringComparison.Ordinal);
 
     /// <summary>
-    /// These are elsewhere in the configuration, or the agent decides them: for example which server a standby follows, and the password for it.
+    /// Parameters that have their own agent setting or that the agent computes, such as a standby's upstream server and
+    /// its password.
     /// </summary>
     private static readonly HashSet<string> Elsewhere = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -44,7 +53,7 @@ public static class ServerSection
         "promote_trigger_file",
     };
 
-    /// <summary>The settings of a new cluster, when there is no server to read them from.</summary>
+    /// <summary>Returns the parameters of a new cluster, for use when there is no server to inspect.</summary>
     public static JsonObject DefaultParameters()
     {
         var parameters = new JsonObject();
@@ -56,9 +65,10 @@ public static class ServerSection
         return parameters;
     }
 
-    /// <param name="postgresql">The local section.</param>
-    /// <param name="shared"><c>bootstrap.dcs.postgresql</c>; its parameters are replaced.</param>
-    /// <exception cref="ConfigurationException">A file of the server cannot be read.</exception>
+    /// <summary>Fills both configuration sections from the running server.</summary>
+    /// <param name="postgresql">The local <c>postgresql</c> section.</param>
+    /// <param name="shared"><c>bootstrap.dcs.postgresql</c>. Its parameters are replaced.</param>
+    /// <exception cref="ConfigurationException">A configuration file of the server cannot be read.</exception>
     public static void Describe(RunningServer server, JsonObject postgresql, JsonObject shared)
     {
         ArgumentNullException.ThrowIfNull(server);
@@ -90,7 +100,10 @@ public static class ServerSection
         );
     }
 
-    /// <summary>Rules in a file that the agent would write are copied into the configuration. A file in another place is not changed.</summary>
+    /// <summary>
+    /// Copies authentication rules into the configuration if the agent would overwrite their file. A file in another
+    /// location is only referenced.
+    /// </summary>
     private static void Files(RunningServer server, JsonObject postgresql, JsonObject parameters)
     {
         var main = server.Settings["config_file"];
@@ -124,7 +137,10 @@ public static class ServerSection
         }
     }
 
-    /// <summary>Whether the agent would keep this value. Otherwise its own default is shown, and not a value that is never used.</summary>
+    /// <summary>
+    /// Whether the agent would use this value. A rejected value is omitted, so that the output shows no value that has
+    /// no effect.
+    /// </summary>
     private static bool IsAccepted(string name, string value)
     {
         var accepted = true;

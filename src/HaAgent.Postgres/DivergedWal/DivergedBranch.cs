@@ -14,8 +14,10 @@ internal readonly record struct WalRange(Timeline Timeline, Lsn Start, Lsn End)
 }
 
 /// <summary>The part of the local history that the leader's history does not contain.</summary>
-/// <param name="Fork">Where the histories part. Unknown if they do not show it: then all local WAL counts.</param>
-/// <param name="Timelines">From the fork point on, oldest first. The last one has no upper bound.</param>
+/// <param name="Fork">
+/// The LSN at which the histories diverge. If it is unknown, all local WAL counts as diverged.
+/// </param>
+/// <param name="Timelines">The ranges from the fork point on, oldest first. The last one has no upper bound.</param>
 internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelines)
 {
     private static readonly Lsn Unbounded = new(ulong.MaxValue);
@@ -33,7 +35,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
             .TakeWhile(pair => pair.First.Timeline == pair.Second.Timeline && pair.First.Start == pair.Second.Start)
             .Count();
 
-        // Two servers wrote to a timeline with the same number and start. The history files hide where they parted.
+        // Two servers wrote to a timeline with the same number and start. The history files do not show the fork point.
         var isTwin = common == local.Length && facts.IsSameTimeline == false;
         var fork = common == 0 || isTwin ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
         if (fork == Unbounded)
@@ -48,7 +50,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
     public bool Contains(WalSegment segment) => Timelines.Any(range => range.Overlaps(segment));
 
     /// <summary>Joins adjacent segments into the ranges that one <c>pg_waldump</c> command can read.</summary>
-    /// <param name="segments">Of this branch, by timeline and LSN.</param>
+    /// <param name="segments">Segments of this branch, ordered by timeline and LSN.</param>
     public List<WalRange> RangesOf(IEnumerable<WalSegment> segments)
     {
         var ranges = new List<WalRange>();

@@ -6,8 +6,8 @@ using HaAgent.Postgres.Rejoin;
 
 namespace HaAgent.Postgres.DivergedWal;
 
-/// <summary>Copies WAL that the leader lacks out of the data directory, and limits the copies.</summary>
-/// <remarks>docs/adr/0030-save-diverged-wal.md.</remarks>
+/// <summary>Saves WAL that the leader lacks outside the data directory, and deletes old saves.</summary>
+/// <remarks>See docs/adr/0030-save-diverged-wal.md.</remarks>
 internal sealed class DivergedWalSaver : IDisposable
 {
     private static readonly TimeSpan PruneInterval = TimeSpan.FromMinutes(1);
@@ -32,15 +32,15 @@ internal sealed class DivergedWalSaver : IDisposable
     public async Task<StepResult> SaveAsync(DivergenceFacts facts, CancellationToken stop)
     {
         var began = _context.Now;
-        await _storeLock.WaitAsync(stop).ConfigureAwait(false);
+        await _storeLock.WaitAsync(stop);
         string? problem;
         try
         {
-            problem = await Steps.TryAsync(() => TrySaveAsync(facts, stop)).ConfigureAwait(false);
+            problem = await Steps.TryAsync(() => TrySaveAsync(facts, stop));
         }
         finally
         {
-            Prune(); // also frees the space of a save that failed or was cancelled
+            Prune(); // also frees the space of a save that failed or was canceled
             _storeLock.Release();
         }
 
@@ -78,7 +78,7 @@ internal sealed class DivergedWalSaver : IDisposable
         var segments = all.FindAll(branch.Contains);
         var store = DivergedWalStore.Locate(_context.Options);
 
-        // Otherwise the first attempt has reported its gaps, and has saved what was recycled since.
+        // Report gaps only once. The first attempt has saved any segments that were recycled since.
         var isFirstAttempt = store is null || store.Find(branch.Key).Count == 0;
         foreach (var (start, end) in isFirstAttempt ? branch.Gaps(segments, facts.Local.Lsn) : [])
         {
@@ -97,7 +97,7 @@ internal sealed class DivergedWalSaver : IDisposable
 
         return IsInsideDataDirectory(store.Root)
             ? $"{store.Root} is inside the data directory or its pg_wal. Change haagent.diverged_wal.dir"
-            : await SaveSegmentsAsync(store, branch, segments, stop).ConfigureAwait(false);
+            : await SaveSegmentsAsync(store, branch, segments, stop);
     }
 
     private async Task<string?> SaveSegmentsAsync(
@@ -121,7 +121,7 @@ internal sealed class DivergedWalSaver : IDisposable
         var fitting = TakeMostValuable(branch, wanted, free / 2 / segmentSize);
         if (fitting.Count > 0)
         {
-            await WriteAsync(store, branch, fitting, stop).ConfigureAwait(false);
+            await WriteAsync(store, branch, fitting, stop);
         }
 
         return branch.RangesOf(wanted.Except(fitting)) is [var first, ..] left
@@ -129,8 +129,8 @@ internal sealed class DivergedWalSaver : IDisposable
             : null;
     }
 
-    /// <summary>Takes the segments that an earlier attempt has saved off the list.</summary>
-    /// <returns>The size of the saves that hold them, in bytes.</returns>
+    /// <summary>Removes the segments that an earlier attempt has saved from <paramref name="segments"/>.</summary>
+    /// <returns>The total size of the saves that contain them, in bytes.</returns>
     private long RemoveAlreadySaved(DivergedWalStore store, DivergedBranch branch, List<WalSegment> segments)
     {
         var size = 0L;
@@ -147,7 +147,10 @@ internal sealed class DivergedWalSaver : IDisposable
         return size;
     }
 
-    /// <summary>The segments right after the fork point, or the newest if that is unknown.</summary>
+    /// <summary>
+    /// Selects up to <paramref name="limit"/> segments: those directly after the fork point, or the newest if the fork
+    /// point is unknown.
+    /// </summary>
     private static List<WalSegment> TakeMostValuable(DivergedBranch branch, List<WalSegment> segments, long limit)
     {
         var count = (int)Math.Clamp(limit, 0, segments.Count);
@@ -167,14 +170,14 @@ internal sealed class DivergedWalSaver : IDisposable
             .Select(file => (file.FullName, file.Name));
         foreach (var (source, name) in segments.Select(segment => (segment.FilePath, segment.Name)).Concat(histories))
         {
-            await DivergedWalStore.CopyAsync(source, Path.Combine(staging, name), stop).ConfigureAwait(false);
+            await DivergedWalStore.CopyAsync(source, Path.Combine(staging, name), stop);
         }
 
         var reader = new WalRangeReader(_context.Runner, _context.Configuration.Tool("pg_waldump"));
         var ranges = new List<WalRange>();
         foreach (var range in branch.RangesOf(segments))
         {
-            if (await reader.TrimAsync(staging, range, segments[0].Size, stop).ConfigureAwait(false) is { } trimmed)
+            if (await reader.TrimAsync(staging, range, segments[0].Size, stop) is { } trimmed)
             {
                 ranges.Add(trimmed);
             }

@@ -22,21 +22,21 @@ internal sealed partial class DivergedWalStore(string root)
     /// <param name="home">The user's home directory. Null: that of this process.</param>
     public static DivergedWalStore? Locate(PostgresOptions options, string? home = null)
     {
-        // The port tells apart clusters on one host that have the same scope in different namespaces.
+        // The port distinguishes clusters on one host that have the same scope in different namespaces.
         var member = FormattableString.Invariant($"{options.Scope}-{options.Name}-{options.Port}").Replace('/', '_');
         if (options.DivergedWal.Directory is { } configured)
         {
             return new(Path.Combine(configured, member));
         }
 
-        // An administrator may have created it for us below a parent that only root can write to.
+        // An administrator may have created this directory for the agent below a parent that only root can write to.
         var sibling = options.DataDirectory + ".haagent-diverged-wal";
         if (options.CanHoldNeighbours || UnixFile.IsWritable(sibling))
         {
             return new(sibling);
         }
 
-        // Not the run directory: it is in memory, and a reboot empties it.
+        // The run directory is unsuitable, because a reboot empties it.
         home ??= Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         return UnixFile.IsWritable(home) && !DivergedWalOptions.IsWithin(home, options.DataDirectory)
             ? new(Path.Combine(home, "haagent-diverged-wal", member))
@@ -60,7 +60,7 @@ internal sealed partial class DivergedWalStore(string root)
                 UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
             }
         );
-        await input.CopyToAsync(output, stop).ConfigureAwait(false);
+        await input.CopyToAsync(output, stop);
         FlushToDisk(output);
     }
 
@@ -69,7 +69,7 @@ internal sealed partial class DivergedWalStore(string root)
         [.. Saves().Where(save => save.Name.EndsWith("_" + key, StringComparison.Ordinal))];
 
     /// <summary>Creates the directory of a new save, which counts as incomplete until <see cref="Commit"/>.</summary>
-    /// <returns>Its present path, and its path after the commit.</returns>
+    /// <returns>Its current path, and its path after the commit.</returns>
     public (string Staging, string Final) Begin(string key, DateTimeOffset now)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"{now.UtcDateTime:yyyyMMdd'T'HHmmss.fff'Z'}_{key}");

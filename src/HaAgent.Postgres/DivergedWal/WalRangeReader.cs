@@ -38,7 +38,7 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
     /// <returns>Null if it has no record. The range as given if the tool fails for another reason.</returns>
     public async Task<WalRange?> TrimAsync(string directory, WalRange range, long segmentSize, CancellationToken stop)
     {
-        var all = await RunAsync(directory, range, "--quiet", stop).ConfigureAwait(false);
+        var all = await RunAsync(directory, range, "--quiet", stop);
         if (all.Error.Contains("could not find a valid record after", StringComparison.Ordinal))
         {
             return null;
@@ -50,7 +50,7 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
             return range;
         }
 
-        var record = await RunAsync(directory, range with { Start = last }, "--limit=1", stop).ConfigureAwait(false);
+        var record = await RunAsync(directory, range with { Start = last }, "--limit=1", stop);
         var total = TotalLength().Match(record.Output).Groups["bytes"].Value;
         return ulong.TryParse(total, CultureInfo.InvariantCulture, out var length)
             ? range with

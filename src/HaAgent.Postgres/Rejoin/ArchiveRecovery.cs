@@ -5,20 +5,27 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Has a restored server replay its WAL up to the target, begin a timeline of its own, and stop in order.</summary>
+/// <summary>
+/// Runs a restored server until it has reached the recovery target and started a new timeline, then shuts it down
+/// cleanly.
+/// </summary>
 /// <remarks>
-/// Nobody gets in meanwhile: there is no hot standby, and no address to connect to but the socket. The server is a child of the agent, with the
-/// mark of the programs that fill a data directory: so it ends when it is called off, and the next agent ends it if this one is killed.
+/// No client can connect in the meantime: hot standby is off, and the server does not listen on TCP. The server is a
+/// child of the agent and carries <see cref="OrphanedTools.Mark"/>. It is killed if the job is canceled, or by the next
+/// agent if this one dies.
 /// </remarks>
 internal sealed class ArchiveRecovery(ServerContext context)
 {
-    /// <summary>Nobody knows how much WAL there is. Cancelling the job ends it.</summary>
+    /// <summary>
+    /// Effectively unlimited, because the amount of WAL is unknown. Canceling the job stops the recovery.
+    /// </summary>
     private static readonly TimeSpan Within = TimeSpan.FromDays(7);
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan SayAgain = TimeSpan.FromMinutes(1);
 
+    /// <summary>Runs the recovery.</summary>
     /// <param name="recovery">The recovery settings.</param>
-    /// <returns>What failed; null: the server has ended recovery, and is down.</returns>
+    /// <returns>An error message, or null if the server has finished recovery and shut down.</returns>
     public async Task<string?> RunAsync(
         FilePlan plan,
         SortedDictionary<string, string> recovery,
@@ -53,8 +60,8 @@ internal sealed class ArchiveRecovery(ServerContext context)
         var ended = context.Runner.RunAsync(command, Within, calledOff.Token);
         try
         {
-            var isPromoted = await WaitForPromotionAsync(ended).ConfigureAwait(false);
-            var result = await ended.ConfigureAwait(false);
+            var isPromoted = await WaitForPromotionAsync(ended);
+            var result = await ended;
             if (!isPromoted || !result.Succeeded)
             {
                 return result.Complaint;
@@ -65,20 +72,26 @@ internal sealed class ArchiveRecovery(ServerContext context)
         }
         finally
         {
-            await calledOff.CancelAsync().ConfigureAwait(false); // whatever happened, the server must not go on alone
+            // The server must not keep running, whatever the outcome.
+            await calledOff.CancelAsync();
             await ((Task)ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await OrphanedTools.EndAsync(context.DataDirectory, context.Clock).ConfigureAwait(false); // what its restore_command has left
-            await context.Postmaster.Exited.ConfigureAwait(false); // whoever starts it next must not take it for one that runs
+
+            // Kill any processes left by restore_command.
+            await OrphanedTools.EndAsync(context.DataDirectory, context.Clock);
+
+            // The next start must not mistake this server for a running one.
+            await context.Postmaster.Exited;
         }
     }
 
-    /// <returns>False: the server has ended before.</returns>
+    /// <summary>Waits for the end of recovery, then requests a fast shutdown.</summary>
+    /// <returns>False if the server exited first.</returns>
     private async Task<bool> WaitForPromotionAsync(Task ended)
     {
         var saidAt = context.Now;
         while (!ended.IsCompleted)
         {
-            // Without hot standby, it says that it is ready only when it can be written to.
+            // Without hot standby, the server reports "ready" only when it accepts writes.
             if (PostmasterPidFile.TryRead(context.DataDirectory) is { Status: PostmasterStatus.Ready, Pid: var pid })
             {
                 using var postmaster = PidFd.TryOpen(pid);
@@ -94,7 +107,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
                 );
             }
 
-            await Task.WhenAny(ended, Task.Delay(LookAgain, context.Clock)).ConfigureAwait(false);
+            await Task.WhenAny(ended, Task.Delay(LookAgain, context.Clock));
         }
 
         return false;

@@ -6,7 +6,10 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Creates a new cluster: initdb or the operator's own method, then the users and the operator's script in the running server.</summary>
+/// <summary>
+/// Bootstraps a new cluster. It runs initdb or a custom method, and later creates the roles and runs
+/// <c>post_bootstrap</c> on the started server.
+/// </summary>
 internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemoval removal, CustomBootstrap custom)
 {
     private static readonly TimeSpan InitDbWithin = TimeSpan.FromMinutes(10);
@@ -14,77 +17,73 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
     private static readonly TimeSpan ScriptWithin = TimeSpan.FromHours(1);
 
     public Task<StepResult> InitializeAsync(CancellationToken stop) =>
-        context.Options.BootstrapMethod is { } method ? custom.InitializeAsync(method, stop) : InitDbAsync(stop);
-
-    private Task<StepResult> InitDbAsync(CancellationToken stop) => Steps.RunAsync(context, "initdb", async () =>
-        {
-            if (
-                (context.Layout.ObjectionToCreation(context.Configuration) ?? removal.PrepareForCreation("initdb")) is
-                { } obstacle
-            )
-            {
-                return obstacle;
-            }
-
-            string? problem;
-            try
-            {
-                problem = await RunInitDbAsync(stop).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException)
-            {
-                removal.ClearUnfinished();
-                throw;
-            }
-
-            if (problem is not null)
-            {
-                removal.ClearUnfinished();
-                return problem;
-            }
-
-            context.Copies.RestoreMissing(context.Configuration);
-            context.Files.AppendBootstrapHba(context.Configuration);
-            return null; // the marker stays until the users exist, because half a cluster must not look complete
-        });
+        context.Options.BootstrapMethod is { } method
+            ? custom.InitializeAsync(method, stop)
+            : Steps.RunAsync(context, "initdb", () => InitDbAsync(stop));
 
     public Task<StepResult> FinishInitializeAsync(CancellationToken stop) =>
-        Steps.RunAsync(context, "creating users", async () =>
-        {
-            var options = context.Options;
-            await InSessionAsync(
-                    session => EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", passwordNeeded: true),
-                    stop
-                )
-                .ConfigureAwait(false);
-            if (!options.PostBootstrap.IsEmpty && await RunScriptAsync(stop).ConfigureAwait(false) is { } problem)
-            {
-                return problem;
-            }
+        Steps.RunAsync(context, "creating users", () => CreateRolesAndRunScriptAsync(stop));
 
-            await InSessionAsync(
-                    async session =>
-                    {
-                        await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", passwordNeeded: false)
-                            .ConfigureAwait(false);
-                        if (options.Rewind.Username is { } rewind && rewind != options.Superuser.Username)
-                        {
-                            await EnsureRoleAsync(session, options.Rewind, "LOGIN", passwordNeeded: false)
-                                .ConfigureAwait(false);
-                            foreach (var function in PostgresQueries.RewindGrants)
-                            {
-                                await session
-                                    .ExecuteAsync(PostgresQueries.GrantExecute(function, rewind))
-                                    .ConfigureAwait(false);
-                            }
-                        }
-                    },
-                    stop
-                )
-                .ConfigureAwait(false);
-            context.Marker.Remove();
-            return null;
-        });
+    private async Task<string?> InitDbAsync(CancellationToken stop)
+    {
+        var problem = context.Layout.ObjectionToCreation(context.Configuration) ?? removal.PrepareForCreation("initdb");
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        try
+        {
+            problem = await RunInitDbAsync(stop);
+        }
+        catch (OperationCanceledException)
+        {
+            removal.ClearUnfinished();
+            throw;
+        }
+
+        if (problem is not null)
+        {
+            removal.ClearUnfinished();
+            return problem;
+        }
+
+        context.Copies.RestoreMissing(context.Configuration);
+        context.Files.AppendBootstrapHba(context.Configuration);
+
+        // The creation marker stays until the roles exist, so that an incomplete cluster is recognized as such.
+        return null;
+    }
+
+    private async Task<string?> CreateRolesAndRunScriptAsync(CancellationToken stop)
+    {
+        var options = context.Options;
+        await InSessionAsync(
+            session => EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", passwordNeeded: true),
+            stop
+        );
+        if (!options.PostBootstrap.IsEmpty && await RunScriptAsync(stop) is { } problem)
+        {
+            return problem;
+        }
+
+        await InSessionAsync(session => CreateReplicationAndRewindRolesAsync(session, options), stop);
+        context.Marker.Remove();
+        return null;
+    }
+
+    private static async Task CreateReplicationAndRewindRolesAsync(SqlSession session, PostgresOptions options)
+    {
+        await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", passwordNeeded: false);
+        if (options.Rewind.Username is { } rewind && rewind != options.Superuser.Username)
+        {
+            await EnsureRoleAsync(session, options.Rewind, "LOGIN", passwordNeeded: false);
+            foreach (var function in PostgresQueries.RewindGrants)
+            {
+                await session.ExecuteAsync(PostgresQueries.GrantExecute(function, rewind));
+            }
+        }
+    }
 
     private async Task<string?> RunInitDbAsync(CancellationToken stop)
     {
@@ -95,9 +94,9 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
             arguments.Add($"--username={user}");
         }
 
-        if (await LacksScramAsync(stop).ConfigureAwait(false))
+        if (await LacksScramAsync(stop))
         {
-            arguments.Add("--auth-host=scram-sha-256"); // it sets password_encryption too
+            arguments.Add("--auth-host=scram-sha-256"); // This option also sets password_encryption.
         }
 
         string? passwordFile = null;
@@ -105,7 +104,7 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
         {
             if (options.Superuser.Password is { } password)
             {
-                // A file that nobody else can read: a command line is everybody's to see.
+                // Pass the password in a private file, because all users can see a command line.
                 passwordFile = Path.Combine(Path.GetTempPath(), $"haagent-pw-{Guid.NewGuid():N}");
                 AtomicFile.Write(passwordFile, password + "\n");
                 arguments.Add($"--pwfile={passwordFile}");
@@ -113,9 +112,9 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
 
             arguments.Add($"--pgdata={options.DataDirectory}");
 
-            // initdb takes the cluster's locale from the environment unless told: it gets the agent's own.
+            // initdb takes the cluster's default locale from the environment, so keep the agent's locale.
             var command = new Command(context.Configuration.Tool("initdb"), arguments) { PlainLocale = false };
-            var result = await context.Runner.RunAsync(command, InitDbWithin, stop).ConfigureAwait(false);
+            var result = await context.Runner.RunAsync(command, InitDbWithin, stop);
             return result.Succeeded ? null : $"initdb: {result.Complaint}";
         }
         finally
@@ -127,18 +126,27 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
         }
     }
 
-    /// <summary>The access rules ask for SCRAM, but this version would store the superuser's password in a form that only works for md5.</summary>
+    /// <summary>
+    /// Whether the <c>pg_hba.conf</c> rules require SCRAM while this version's initdb would store the superuser's
+    /// password as an MD5 hash.
+    /// </summary>
     private async Task<bool> LacksScramAsync(CancellationToken stop)
     {
         var options = context.Options;
         var rules = (context.Configuration.HbaLines(isPrimary: true) ?? []).Concat(options.BootstrapHba);
-        return options.Superuser.Password is not null
-            && rules.Any(line => line.Contains("scram-sha-256", StringComparison.Ordinal))
-            && !options.InitDbArguments.Any(argument =>
-                argument.StartsWith("--auth=", StringComparison.Ordinal)
-                || argument.StartsWith("--auth-host", StringComparison.Ordinal)
-            )
-            && await context.Binary.AskAsync(stop).ConfigureAwait(false) is { } binary
+        var needsScram =
+            options.Superuser.Password is not null
+            && rules.Any(line => line.Contains("scram-sha-256", StringComparison.Ordinal));
+        var hasAuthOption = options.InitDbArguments.Any(argument =>
+            argument.StartsWith("--auth=", StringComparison.Ordinal)
+            || argument.StartsWith("--auth-host", StringComparison.Ordinal)
+        );
+        if (!needsScram || hasAuthOption)
+        {
+            return false;
+        }
+
+        return await context.Binary.AskAsync(stop) is { } binary
             && !binary.Version.Has(PostgresCapability.ScramByDefault);
     }
 
@@ -161,22 +169,19 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
             Environment = environment,
             PlainLocale = false,
         };
-        var result = await context.Runner.RunAsync(command, ScriptWithin, stop).ConfigureAwait(false);
+        var result = await context.Runner.RunAsync(command, ScriptWithin, stop);
         return result.Succeeded ? null : $"bootstrap.post_bootstrap ({options.PostBootstrap[0]}): {result.Complaint}";
     }
 
     private async Task InSessionAsync(Func<SqlSession, Task> work, CancellationToken stop)
     {
-        var session = await context.ConnectAsync(UsersWithin, stop).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
+        await using var session = await context.ConnectAsync(UsersWithin, stop);
+        foreach (var statement in PostgresQueries.Discreetly)
         {
-            foreach (var statement in PostgresQueries.Discreetly)
-            {
-                await session.ExecuteAsync(statement).ConfigureAwait(false);
-            }
-
-            await work(session).ConfigureAwait(false);
+            await session.ExecuteAsync(statement);
         }
+
+        await work(session);
     }
 
     private static async Task EnsureRoleAsync(
@@ -191,7 +196,7 @@ internal sealed class ClusterCreation(ServerContext context, DataDirectoryRemova
             return;
         }
 
-        var found = await session.QueryAsync(PostgresQueries.RoleExists, name).ConfigureAwait(false);
-        await session.ExecuteAsync(PostgresQueries.Role(found is [[true]], user, attributes)).ConfigureAwait(false);
+        var found = await session.QueryAsync(PostgresQueries.RoleExists, name);
+        await session.ExecuteAsync(PostgresQueries.Role(found is [[true]], user, attributes));
     }
 }

@@ -5,10 +5,10 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Where <c>pg_basebackup</c> will put the tablespaces of the server that it copies.</summary>
+/// <summary>Determines the directories into which <c>pg_basebackup</c> will write the source's tablespaces.</summary>
 /// <remarks>
-/// It refuses a folder that is not empty, and after a failure it leaves there what it has copied so far. The links to these folders may be
-/// missing then. So the source is asked before the copy.
+/// <c>pg_basebackup</c> rejects a non-empty directory, yet leaves its partial output there after a failure, possibly
+/// without the links in <c>pg_tblspc</c>. The source is therefore queried before the base backup.
 /// </remarks>
 internal sealed partial class CopiedTablespaces(ServerContext context)
 {
@@ -16,36 +16,41 @@ internal sealed partial class CopiedTablespaces(ServerContext context)
 
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);
 
-    /// <returns>Nothing when the source does not tell: the copy can be made all the same.</returns>
+    /// <returns>An empty list if the source cannot be queried. The base backup can proceed anyway.</returns>
     public async Task<List<string>> AskAsync(UpstreamAddress source, CancellationToken stop)
     {
         try
         {
-            var session = await SqlSession
-                .OpenAsync(context.Connections.ForRewind(source), context.Clock, Within, stop)
-                .ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
-            {
-                var rows = await session.QueryAsync(PostgresQueries.Tablespaces).ConfigureAwait(false);
-                return
-                [
-                    .. rows.Select(row => (string)row[1]!)
-                        .Where(Path.IsPathRooted)
-                        .Select(place => Mapped(context.Configuration.BaseBackupArguments, place)),
-                ];
-            }
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.ForRewind(source),
+                context.Clock,
+                Within,
+                stop
+            );
+            var rows = await session.QueryAsync(PostgresQueries.Tablespaces);
+            return
+            [
+                .. rows.Select(row => (string)row[1]!)
+                    .Where(Path.IsPathRooted)
+                    .Select(place => Mapped(context.Configuration.BaseBackupArguments, place)),
+            ];
         }
-        catch (Exception e) when (e is not OperationCanceledException) // for example a certificate that cannot be read; the copy uses another user's
+        catch (Exception e) when (e is not OperationCanceledException)
         {
+            // The base backup connects as another user, so it may succeed despite, for example, an unreadable certificate.
+            var detail = e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message;
             context.Warn(
-                $"{source.Host} did not tell the user of postgresql.authentication.rewind its tablespaces "
-                    + $"({(e is NpgsqlException refusal ? SqlErrors.Describe(refusal) : e.Message)}). If it has any and the copy is broken off, empty their folders here by hand"
+                $"Could not list the tablespaces of {source.Host} as the user of postgresql.authentication.rewind ({detail}). "
+                    + "If it has any and the base backup is interrupted, empty their directories on this host manually"
             );
             return [];
         }
     }
 
-    /// <summary>Where the options of pg_basebackup lead a tablespace: <c>OLD=NEW</c>, with a backslash before an equals sign within a path.</summary>
+    /// <summary>
+    /// Applies the <c>--tablespace-mapping=OLD=NEW</c> options to a location. A backslash escapes an equals sign within
+    /// a path.
+    /// </summary>
     internal static string Mapped(IEnumerable<string> arguments, string location)
     {
         foreach (var argument in arguments.Where(argument => argument.StartsWith(Mapping, StringComparison.Ordinal)))

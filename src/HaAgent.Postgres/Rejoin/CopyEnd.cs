@@ -2,7 +2,10 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>What is done to a complete copy of another server's data directory before it is started. The marker is the caller's to remove.</summary>
+/// <summary>
+/// Prepares a data directory that was copied from another server for its first start. The caller removes the creation
+/// marker.
+/// </summary>
 internal static class CopyEnd
 {
     public static void Settle(ServerContext context)

@@ -5,9 +5,14 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>While a data directory is being filled: tells how much is there, in the log and for whoever asks the agent. Ends a copy that hangs.</summary>
-/// <param name="every">How often it looks.</param>
-/// <param name="patience">A copy hangs when for so long its size has not changed and its programs have used no processor time.</param>
+/// <summary>
+/// Reports progress in the log and in the server reading while a data directory is being filled, and aborts a copy that
+/// has stalled.
+/// </summary>
+/// <param name="every">How often progress is measured.</param>
+/// <param name="patience">
+/// The copy is aborted if neither the directory size nor the CPU time of its processes changes for this long.
+/// </param>
 internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSpan patience)
 {
     private static readonly TimeSpan SayEvery = TimeSpan.FromMinutes(1);
@@ -18,12 +23,18 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
         AttributesToSkip = FileAttributes.ReparsePoint,
     };
 
-    /// <remarks>A base backup may wait for two spread checkpoints before its first byte, and some clusters give each of them an hour.</remarks>
+    /// <remarks>
+    /// The stall timeout is long because a base backup may wait for two spread checkpoints before it writes anything,
+    /// and each can take an hour.
+    /// </remarks>
     public CopyProgress(ServerContext context)
         : this(context, TimeSpan.FromSeconds(30), TimeSpan.FromHours(3)) { }
 
-    /// <param name="overOldFiles">The files of an older copy are there, so the size does not tell how far this one is.</param>
-    /// <returns>What failed; null when done.</returns>
+    /// <summary>Runs <paramref name="copy"/> and monitors it.</summary>
+    /// <param name="overOldFiles">
+    /// Whether files of an older copy exist, so that the directory size does not indicate progress.
+    /// </param>
+    /// <returns>An error message, or null on success.</returns>
     public async Task<string?> DuringAsync(
         Func<CancellationToken, Task<string?>> copy,
         bool overOldFiles,
@@ -35,19 +46,19 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
         var watching = WatchAsync(timer, overOldFiles, enough);
         try
         {
-            return await copy(enough.Token).ConfigureAwait(false);
+            return await copy(enough.Token);
         }
         catch (OperationCanceledException) when (enough.IsCancellationRequested && !stop.IsCancellationRequested)
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"the program was ended, because it has done nothing for {patience.TotalMinutes:0} minutes"
+                $"the command was killed, because it made no progress for {patience.TotalMinutes:0} minutes"
             );
         }
         finally
         {
             timer.Dispose();
-            await watching.ConfigureAwait(false);
+            await watching;
             context.Board.Post(before => before with { Copied = null });
         }
     }
@@ -55,15 +66,15 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
     private async Task WatchAsync(PeriodicTimer timer, bool overOldFiles, CancellationTokenSource enough)
     {
         var (saidAt, workedAt) = (context.Now, context.Now);
-        (ByteCount? Size, long Ticks) work = default;
-        while (await timer.WaitForNextTickAsync(CancellationToken.None).ConfigureAwait(false))
+        (ByteCount? Bytes, long Ticks) work = default;
+        while (await timer.WaitForNextTickAsync(CancellationToken.None))
         {
             var found = (Size(), OrphanedTools.ProcessorTicks(context.DataDirectory));
             (work, workedAt) = (found, found == work ? workedAt : context.Now);
-            var (copied, idle) = (overOldFiles ? null : work.Size, context.Now - workedAt);
+            var (copied, idle) = (overOldFiles ? null : work.Bytes, context.Now - workedAt);
             if (idle >= patience)
             {
-                await enough.CancelAsync().ConfigureAwait(false);
+                await enough.CancelAsync();
                 return;
             }
 
@@ -93,7 +104,7 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
         }
     }
 
-    /// <returns>Without tablespaces; null: the directory is not there yet, or was being changed.</returns>
+    /// <returns>The size without tablespaces, or null if the directory is missing or changed during the scan.</returns>
     private ByteCount? Size()
     {
         try

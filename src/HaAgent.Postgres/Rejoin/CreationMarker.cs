@@ -1,16 +1,20 @@
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>A file next to the data directory that says: this agent is creating it and has not finished.</summary>
+/// <summary>A file next to the data directory that marks the directory as being created by the agent.</summary>
 /// <remarks>
-/// It is written first and removed last. Only because of it may content be removed after a crash during the creation (S5). The first line names
-/// the method. The next lines tell whether a server in the directory ever accepted connections (then it is moved aside instead), and which
-/// folders of tablespaces were empty before. The file is not inside the directory, because pg_basebackup would refuse to write there.
+/// The marker is written first and removed last. Only its presence allows the agent to delete the directory's contents
+/// after a crash during creation (S5 in docs/invariants.md). It is outside the directory because pg_basebackup requires
+/// an empty target.
+/// <para>
+/// The first line names the creation method. Further lines list the tablespace directories that were empty before, or
+/// record that the server has accepted connections, in which case the directory is moved aside instead of deleted.
+/// </para>
 /// </remarks>
 internal sealed class CreationMarker(PostgresOptions options)
 {
     private const string Served = "served";
 
-    /// <summary>Characters. The note may have to be stored with a folder, and file systems keep only short texts there.</summary>
+    /// <summary>In characters. The marker may be stored in an extended attribute, whose size is limited.</summary>
     private const int Longest = 3000;
 
     private readonly NeighbourFile _file = new(options, "creating");
@@ -19,13 +23,16 @@ internal sealed class CreationMarker(PostgresOptions options)
 
     public bool HasServed => Lines.Contains(Served);
 
-    /// <summary>Folders of tablespaces that were empty or missing before, so their content comes from this creation.</summary>
+    /// <summary>
+    /// The tablespace directories that were empty or missing before, so that their contents come from this creation.
+    /// </summary>
     public IEnumerable<string> Tablespaces => Lines.Where(Path.IsPathRooted);
 
     private IEnumerable<string> Lines => (_file.Read() ?? "").Split('\n').Skip(1);
 
-    /// <param name="tablespaces">Folders to note.</param>
-    /// <exception cref="IOException">It cannot be written: nothing may be created then.</exception>
+    /// <summary>Writes the marker.</summary>
+    /// <param name="tablespaces">The tablespace directories to record.</param>
+    /// <exception cref="IOException">The marker cannot be written. The creation must not start.</exception>
     public void Write(string method, params IEnumerable<string> tablespaces)
     {
         var text = method + "\n";

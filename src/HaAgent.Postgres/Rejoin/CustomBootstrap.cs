@@ -5,10 +5,13 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Makes the data directory of a new cluster by the program of <c>bootstrap.method</c>, such as one that restores a backup.</summary>
+/// <summary>
+/// Creates the data directory of a new cluster with the command of <c>bootstrap.method</c>, for example one that
+/// restores a backup.
+/// </summary>
 /// <remarks>
-/// When this ends, the server is down in order, and a primary: replay of WAL has reached its target, the new timeline has begun, and the configured
-/// superuser can log in. No client was let in. So what follows is the same as after initdb.
+/// The result is equivalent to that of initdb: a cleanly shut down primary to which no client has connected. WAL has
+/// been replayed to the recovery target, a new timeline has begun, and the configured superuser can log in.
 /// </remarks>
 internal sealed class CustomBootstrap(
     ServerContext context,
@@ -21,84 +24,80 @@ internal sealed class CustomBootstrap(
     private readonly ArchiveRecovery _recovery = new(context);
 
     public Task<StepResult> InitializeAsync(BootstrapMethod method, CancellationToken stop) =>
-        Steps.RunAsync(context, $"bootstrap.{method.Name}", async () =>
+        Steps.RunAsync(context, $"bootstrap.{method.Name}", () => CreateOrCleanUpAsync(method, stop));
+
+    private async Task<string?> CreateOrCleanUpAsync(BootstrapMethod method, CancellationToken stop)
+    {
+        var problem = RecoveryTarget.Validate(method)
+            ?? context.Layout.ObjectionToCreation(context.Configuration)
+            ?? removal.PrepareForCreation(method.Name);
+        if (problem is not null)
         {
-            if (
-                (
-                    RecoveryTarget.Objection(method)
-                    ?? context.Layout.ObjectionToCreation(context.Configuration)
-                    ?? removal.PrepareForCreation(method.Name)
-                ) is
-                { } obstacle
-            )
-            {
-                return obstacle;
-            }
+            return problem;
+        }
 
-            string? problem;
-            try
-            {
-                problem = await Steps.TryAsync(() => MakeAsync(method, stop)).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException)
-            {
-                await context.Postmaster.Exited.ConfigureAwait(false);
-                removal.ClearUnfinished();
-                throw;
-            }
-
-            if (problem is null)
-            {
-                return null; // the marker stays until the users exist, because half a cluster must not look complete
-            }
-
+        try
+        {
+            problem = await Steps.TryAsync(() => RestoreAndRecoverAsync(method, stop));
+        }
+        catch (OperationCanceledException)
+        {
+            await context.Postmaster.Exited;
             removal.ClearUnfinished();
-            return $"{problem}. What it had made is removed. Correct bootstrap.{method.Name} or its backup: the next start of an agent tries again";
-        });
+            throw;
+        }
 
-    private async Task<string?> MakeAsync(BootstrapMethod method, CancellationToken stop)
+        if (problem is null)
+        {
+            // The creation marker stays until the roles exist, so that an incomplete cluster is recognized as such.
+            return null;
+        }
+
+        removal.ClearUnfinished();
+        return $"{problem}. The incomplete data directory was removed. "
+            + $"Correct bootstrap.{method.Name} or its backup, then start the agent again";
+    }
+
+    private Task<string?> RunCommandAsync(BootstrapMethod method, CancellationToken stop) =>
+        _program.RunAsync(
+            "bootstrap." + method.Name,
+            method.Program.Command[0],
+            method.Arguments(context.Options.Scope, context.DataDirectory),
+            new Dictionary<string, string> { ["PGPASSFILE"] = context.Options.PassFile },
+            systemIdentifier: "",
+            stop
+        );
+
+    private async Task<string?> RestoreAndRecoverAsync(BootstrapMethod method, CancellationToken stop)
     {
         var options = context.Options;
-        var environment = new Dictionary<string, string> { ["PGPASSFILE"] = options.PassFile };
+        var progress = new CopyProgress(context);
         if (
-            await new CopyProgress(context)
-                .DuringAsync(
-                    enough =>
-                        _program.RunAsync(
-                            "bootstrap." + method.Name,
-                            method.Program.Command[0],
-                            method.Arguments(options.Scope, options.DataDirectory),
-                            environment,
-                            systemIdentifier: "",
-                            enough
-                        ),
-                    overOldFiles: false,
-                    stop
-                )
-                .ConfigureAwait(false) is
+            await progress.DuringAsync(token => RunCommandAsync(method, token), overOldFiles: false, stop) is
             { } problem
         )
         {
             return problem;
         }
 
-        // Read them first: what is written next removes them.
+        // Read the recovery settings first, because writing the configuration removes them.
         var (recovery, objection) = RecoveryTarget.Of(method, options.DataDirectory);
         if (objection is not null)
         {
             return objection;
         }
 
-        File.Delete(Path.Combine(options.DataDirectory, PostmasterPidFile.Name)); // no server runs here, so it came with the copy
+        // No server is running, so the PID file came with the backup.
+        File.Delete(Path.Combine(options.DataDirectory, PostmasterPidFile.Name));
         CopyEnd.Settle(context);
         context.Files.AppendBootstrapHba(context.Configuration);
-        if (await context.Binary.AskAsync(stop).ConfigureAwait(false) is not { } binary)
+        if (await context.Binary.AskAsync(stop) is not { } binary)
         {
-            return $"{context.Configuration.Tool("postgres")} --version gave no version: is postgresql.bin_dir right?";
+            return $"{context.Configuration.Tool("postgres")} --version printed no version: check postgresql.bin_dir";
         }
 
-        var catalog = await knowledge.OfInstalledAsync(stop).ConfigureAwait(false);
-        var plan = await planner.MakeAsync(binary, catalog, isPrimary: true, follow: null, stop).ConfigureAwait(false);
+        var catalog = await knowledge.OfInstalledAsync(stop);
+        var plan = await planner.MakeAsync(binary, catalog, isPrimary: true, follow: null, stop);
         context.Files.Write(plan, context.Warn);
         context.Files.WriteSignals(asPrimary: true);
         StatisticsFolder.Prepare(
@@ -107,16 +106,11 @@ internal sealed class CustomBootstrap(
             binary.Version,
             context.Warn
         );
-        if (
-            recovery is not null
-            && await _recovery.RunAsync(plan, recovery, stop).ConfigureAwait(false) is { } unfinished
-        )
+        if (recovery is not null && await _recovery.RunAsync(plan, recovery, stop) is { } unfinished)
         {
             return $"the restored server did not reach the end of its recovery: {unfinished}";
         }
 
-        return await SuperuserPassword
-            .SetAsync(context, plan, hasReplayed: recovery is not null, stop)
-            .ConfigureAwait(false);
+        return await SuperuserPassword.SetAsync(context, plan, hasReplayed: recovery is not null, stop);
     }
 }

@@ -4,20 +4,25 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Runs a program of the operator that fills the data directory, and looks at what it has made.</summary>
+/// <summary>Runs a custom command that fills the data directory, and validates the result.</summary>
 /// <remarks>
-/// Two programs at work in one data directory would destroy it. So when this returns, no process that the program has started is left,
-/// whether it succeeded, failed or was called off.
+/// Two commands writing to one data directory would corrupt it. Therefore no process that the command started is left
+/// when the call returns, whether it succeeded, failed or was canceled.
 /// </remarks>
 internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryRemoval removal)
 {
-    /// <summary>Nobody knows how long the copy of a cluster takes. Cancelling the job ends it.</summary>
+    /// <summary>
+    /// Effectively unlimited, because the size of the cluster is unknown. Canceling the job kills the command.
+    /// </summary>
     private static readonly TimeSpan Within = TimeSpan.FromDays(7);
 
-    /// <param name="setting">Where the program is configured: how its failure is named.</param>
-    /// <param name="systemIdentifier">Of the cluster that it is to restore; empty: any.</param>
-    /// <returns>What failed; null: a whole data directory is there.</returns>
-    /// <exception cref="OperationCanceledException">It was called off, and has ended.</exception>
+    /// <summary>Runs the command.</summary>
+    /// <param name="setting">The setting that configures the command, for error messages.</param>
+    /// <param name="systemIdentifier">
+    /// The system identifier that the restored cluster must have. Empty to accept any.
+    /// </param>
+    /// <returns>An error message, or null if a valid data directory was created.</returns>
+    /// <exception cref="OperationCanceledException">The call was canceled, and the command has exited.</exception>
     public async Task<string?> RunAsync(
         string setting,
         string program,
@@ -28,9 +33,10 @@ internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryR
     )
     {
         environment[OrphanedTools.Mark] = context.DataDirectory;
-        UnixFile.CreateFolders(context.DataDirectory); // pgBackRest does not restore into a directory that is missing
+        UnixFile.CreateFolders(context.DataDirectory); // pgBackRest does not restore into a missing directory.
 
-        // A shell looks for the program and executes it: on a dead mount that can take for ever, and here it would block every other start.
+        // Let a shell find and execute the command. On a dead mount that can hang, and inside this process it would
+        // block the start of every other child process.
         var command = new Command("/bin/sh", ["-c", "exec \"$@\"", "sh", program, .. arguments])
         {
             Environment = environment,
@@ -39,13 +45,11 @@ internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryR
         ProcessResult result;
         try
         {
-            result = await context.Runner.RunAsync(command, Within, stop).ConfigureAwait(false);
+            result = await context.Runner.RunAsync(command, Within, stop);
         }
         finally
         {
-            foreach (
-                var left in await OrphanedTools.EndAsync(context.DataDirectory, context.Clock).ConfigureAwait(false)
-            )
+            foreach (var left in await OrphanedTools.EndAsync(context.DataDirectory, context.Clock))
             {
                 PgLog.LeftAtWork(context.Log, setting, left);
             }
@@ -58,7 +62,8 @@ internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryR
     {
         if (!File.Exists(Path.Combine(context.DataDirectory, PgControlFile.RelativePath)))
         {
-            return $"{setting}: the program ended with exit code 0, but {context.DataDirectory} holds no database: {PgControlFile.RelativePath} is missing";
+            return $"{setting}: the command exited with code 0, but {context.DataDirectory} contains no database: "
+                + $"{PgControlFile.RelativePath} is missing";
         }
 
         try
@@ -68,13 +73,13 @@ internal sealed class DataDirectoryProgram(ServerContext context, DataDirectoryR
             {
                 return string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{setting}: the program has restored another cluster (system identifier {found}; this one has {systemIdentifier}): look at which backup it takes"
+                    $"{setting}: the command restored another cluster (system identifier {found}; this cluster has {systemIdentifier}): check which backup it uses"
                 );
             }
         }
         catch (ControlFileException e)
         {
-            return $"{setting}: the program ended with exit code 0, but PostgreSQL could not use its work: {e.Message}";
+            return $"{setting}: the command exited with code 0, but the control file is invalid: {e.Message}";
         }
 
         removal.CloseToOthers();

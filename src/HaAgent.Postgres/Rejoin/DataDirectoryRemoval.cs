@@ -4,16 +4,19 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>The only place that removes or moves a data directory.</summary>
+/// <summary>
+/// Prepares the data directory for creation, and removes it or moves it aside. No other class does either.
+/// </summary>
 internal sealed class DataDirectoryRemoval(ServerContext context)
 {
     private readonly DataDirectoryReader _reader = new(context.Options, context.Marker, context.RewindMarker);
 
     /// <summary>
-    /// Writes the marker, then removes what an earlier attempt of this agent has left. Any other content prevents the creation.
+    /// Removes the leftovers of an earlier attempt and writes the creation marker. Any other content prevents the
+    /// creation.
     /// </summary>
-    /// <param name="tablespaces">Folders into which the method will write as well.</param>
-    /// <returns>The reason why nothing can be created here; null: the directory is empty or missing, and marked.</returns>
+    /// <param name="tablespaces">Further directories that the method will write to.</param>
+    /// <returns>An error message, or null if the directory is now marked and is empty or missing.</returns>
     public string? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
     {
         var directory = context.DataDirectory;
@@ -32,8 +35,8 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
             return obstacle;
         }
 
-        UnixFile.CreateFolders(Path.GetDirectoryName(directory)!); // absolute, so it has one
-        context.RewindMarker.Remove(); // it was about the old content
+        UnixFile.CreateFolders(Path.GetDirectoryName(directory)!);
+        context.RewindMarker.Remove(); // The marker referred to the old contents.
         context.Marker.Write(
             method,
             tablespaces.Where(folder =>
@@ -42,7 +45,7 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
         );
         if (Directory.Exists(directory))
         {
-            // hidden files and lost+found: the tools refuse these too, except for those that they cannot remove
+            // The tools reject hidden files too, so remove them. Only lost+found is kept.
             ClearContents(directory);
             CloseToOthers();
         }
@@ -51,9 +54,10 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
     }
 
     /// <summary>
-    /// Writes the marker, and leaves what is there from an older copy to a method that can use it. See <see cref="KeepForUpdate"/>.
+    /// Writes the creation marker but keeps existing files, for a method that can reuse them. See
+    /// <see cref="KeepForUpdate"/>.
     /// </summary>
-    /// <returns>The reason why nothing can be created here; null: there is no server, and what lies here is marked.</returns>
+    /// <returns>An error message, or null if no server is running and the directory is now marked.</returns>
     public string? PrepareForUpdate(string method)
     {
         if (Obstacle() is { } obstacle)
@@ -61,30 +65,39 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
             return obstacle;
         }
 
-        UnixFile.CreateFolders(Path.GetDirectoryName(context.DataDirectory)!); // absolute, so it has one
-        context.RewindMarker.Remove(); // it was about the old content
+        UnixFile.CreateFolders(Path.GetDirectoryName(context.DataDirectory)!);
+        context.RewindMarker.Remove(); // The marker referred to the old contents.
         context.Marker.Write(method);
         return null;
     }
 
-    /// <summary>Leaves the files to the next method or try, without the control file: so nothing starts them, and they count as an empty directory.</summary>
+    /// <summary>
+    /// Keeps the files for the next method or attempt, but deletes the control file. No server can then start from
+    /// them, and the directory counts as empty.
+    /// </summary>
     public void KeepForUpdate()
     {
         var control = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
         if (File.Exists(control))
         {
             File.Delete(control);
-            UnixFile.SynchronizeDirectory(Path.GetDirectoryName(control)!); // a file has one
+            UnixFile.SynchronizeDirectory(Path.GetDirectoryName(control)!);
         }
     }
 
-    private string? Obstacle() =>
-        context.Postmaster.Process is not ServerProcess.None ? $"a server is running in {context.DataDirectory}"
-        : _reader.Read() is not DataDirectory.Empty ? $"{context.DataDirectory} is not empty"
-        : null;
+    private string? Obstacle()
+    {
+        if (context.Postmaster.Process is not ServerProcess.None)
+        {
+            return $"a server is running in {context.DataDirectory}";
+        }
+
+        return _reader.Read() is DataDirectory.Empty ? null : $"{context.DataDirectory} is not empty";
+    }
 
     /// <summary>
-    /// PostgreSQL refuses a data directory that other users may read. initdb corrects the mode of an empty one, but pg_basebackup does not.
+    /// Sets mode 0700 if the current mode is one that PostgreSQL rejects. initdb corrects the mode of an existing
+    /// directory, but pg_basebackup does not.
     /// </summary>
     public void CloseToOthers()
     {
@@ -98,7 +111,7 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
     }
 
     /// <summary>
-    /// After a failed attempt of this agent: removes what it left, or moves it aside if its server ever accepted connections.
+    /// Removes the result of a failed creation, or moves it aside if its server has ever accepted connections.
     /// </summary>
     public void ClearUnfinished()
     {
@@ -108,7 +121,7 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
         }
         else
         {
-            Remove("its creation did not end well");
+            Remove("its creation failed");
         }
 
         EmptyNotedTablespaces();
@@ -116,68 +129,70 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
     }
 
     public Task<StepResult> DiscardAsync(DiscardReason reason) =>
-        Steps.RunAsync(context, "discarding the data directory", () =>
+        Steps.RunAsync(context, "discarding the data directory", () => Task.FromResult(Discard(reason)));
+
+    private string? Discard(DiscardReason reason)
+    {
+        if (context.Postmaster.Process is not ServerProcess.None)
         {
-            if (context.Postmaster.Process is not ServerProcess.None)
+            return $"a server is running in {context.DataDirectory}";
+        }
+
+        if (reason != DiscardReason.CreationFailed)
+        {
+            // Keep the old data if it could not be replaced.
+            if ((context.Layout.ObjectionToCreation(context.Configuration) ?? ObjectionOfTablespaces()) is { } problem)
             {
-                return Task.FromResult<string?>($"a server is running in {context.DataDirectory}");
+                return $"the replica could not be recreated: {problem}";
             }
 
-            if (
-                reason != DiscardReason.CreationFailed
-                && (context.Layout.ObjectionToCreation(context.Configuration) ?? ObjectionOfTablespaces())
-                    is { } objection
-            )
-            {
-                return Task.FromResult<string?>($"no new copy could be made: {objection}"); // so the old one is better than none
-            }
-
-            if (reason != DiscardReason.CreationFailed)
-            {
-                // Mark it first: half a data directory would still look like a server to the next agent.
-                context.RewindMarker.Write();
-            }
-
-            if (
-                reason != DiscardReason.CreationFailed
-                && context.Configuration.ReplicaMethods[0] is { KeepsData: true } method
-            )
+            // Write the marker first, or the next agent could mistake a partly removed directory for a valid one.
+            context.RewindMarker.Write();
+            if (context.Configuration.ReplicaMethods[0] is { KeepsData: true } method)
             {
                 context.Marker.Write(method.Name);
                 KeepForUpdate();
                 context.RewindMarker.Remove();
                 PgLog.Kept(context.Log, context.DataDirectory, method.Name);
-                return Task.FromResult<string?>(null);
+                return null;
             }
+        }
 
-            switch (reason)
-            {
-                case DiscardReason.CreationFailed when context.Marker.Exists && !context.Marker.HasServed:
-                    Remove("its creation did not end well");
-                    break;
-                case DiscardReason.CreationFailed:
-                    SetAside();
-                    break;
-                case DiscardReason.Requested:
-                    Remove("an operator has asked for a new copy");
-                    break;
-                default:
-                    // The operator has asked for it by remove_data_directory_on_...
-                    Remove(
-                        reason == DiscardReason.RewindFailed
-                            ? "the rewind failed"
-                            : "its timeline has diverged from the leader's"
-                    );
-                    break;
-            }
+        RemoveOrMoveAside(reason);
+        context.RewindMarker.Remove();
+        EmptyNotedTablespaces();
+        context.Marker.Remove();
+        return null;
+    }
 
-            context.RewindMarker.Remove();
-            EmptyNotedTablespaces();
-            context.Marker.Remove();
-            return Task.FromResult<string?>(null);
-        });
+    private void RemoveOrMoveAside(DiscardReason reason)
+    {
+        switch (reason)
+        {
+            case DiscardReason.CreationFailed when context.Marker.Exists && !context.Marker.HasServed:
+                Remove("its creation failed");
+                break;
+            case DiscardReason.CreationFailed:
+                SetAside();
+                break;
+            case DiscardReason.Requested:
+                Remove("an operator requested reinitialization");
+                break;
 
-    /// <summary>Files of another version stay in the folder of a tablespace, and pg_basebackup refuses a folder that is not empty.</summary>
+            // The operator has allowed the remaining cases through the remove_data_directory_on_* settings.
+            case DiscardReason.RewindFailed:
+                Remove("the rewind failed");
+                break;
+            default:
+                Remove("its timeline has diverged from the leader's");
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Checks for files of other major versions in the tablespace directories. They would not be removed, and
+    /// pg_basebackup rejects a non-empty directory.
+    /// </summary>
     private string? ObjectionOfTablespaces()
     {
         if (
@@ -186,19 +201,20 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
             )
         )
         {
-            return null; // it may lead the new copy to another folder
+            return null; // The mapping may direct the base backup to another directory.
         }
 
         return
             LinkedFolder.Of(context.DataDirectory).SelectMany(linked => linked.OtherEntries()).FirstOrDefault()
                 is { } foreign
-            ? $"{foreign} does not belong to this server, and pg_basebackup needs an empty folder for a tablespace. Remove it if nobody needs it, or name "
-                + "another folder with tablespace-mapping in postgresql.basebackup"
+            ? $"{foreign} does not belong to this server, and pg_basebackup needs an empty directory for a tablespace. Remove it if it is unused, or set "
+                + "another directory with tablespace-mapping in postgresql.basebackup"
             : null;
     }
 
     /// <summary>
-    /// Removes all content, also in the folders that <c>pg_wal</c> and tablespaces point to. What cannot be removed is moved aside.
+    /// Removes all contents, including those of linked <c>pg_wal</c> and tablespace directories. If that fails, the
+    /// remainder is moved aside.
     /// </summary>
     private void Remove(string reason)
     {
@@ -208,7 +224,8 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
             return;
         }
 
-        var linkedFolders = OwnLinkedFolders(); // find them now, because the file with the version is removed next
+        // Find the links first, because that requires PG_VERSION, which is about to be removed.
+        var linkedFolders = OwnLinkedFolders();
         try
         {
             foreach (var linked in linkedFolders)
@@ -234,7 +251,9 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
         }
     }
 
-    /// <summary>The real places of <c>pg_wal</c> and the tablespaces, if they are outside and no other server uses them too.</summary>
+    /// <summary>
+    /// Returns the linked <c>pg_wal</c> and tablespace directories that no other running server uses.
+    /// </summary>
     private List<LinkedFolder> OwnLinkedFolders()
     {
         var linkedFolders = LinkedFolder.Of(context.DataDirectory);
@@ -242,7 +261,10 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
         return linkedFolders;
     }
 
-    /// <summary>A base backup that has failed leaves its tablespaces, and no links to them.</summary>
+    /// <summary>
+    /// Clears the tablespace directories recorded in the creation marker. A failed base backup leaves files there
+    /// without links to them.
+    /// </summary>
     private void EmptyNotedTablespaces()
     {
         foreach (var folder in context.Marker.Tablespaces.Where(Directory.Exists))
@@ -251,7 +273,7 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
             if (noted.OwnEntries().Any() && !IsOfAnother(noted))
             {
                 Delete(noted.OwnEntries());
-                PgLog.Removed(context.Log, folder, "a base backup did not end well");
+                PgLog.Removed(context.Log, folder, "a base backup failed");
             }
         }
     }
@@ -268,7 +290,7 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
     }
 
     /// <summary>
-    /// The directory itself stays: it may be a mount point, and its owner and mode are the operator's.
+    /// Keeps the directory itself, because it may be a mount point and the operator chose its owner and mode.
     /// </summary>
     private static void ClearContents(string directory) =>
         Delete(new DirectoryInfo(directory).EnumerateFileSystemInfos().Where(entry => entry.Name != "lost+found"));
@@ -277,9 +299,9 @@ internal sealed class DataDirectoryRemoval(ServerContext context)
     {
         foreach (var entry in entries)
         {
-            if (entry is DirectoryInfo { LinkTarget: null } folder)
+            if (entry is DirectoryInfo { LinkTarget: null } subdirectory)
             {
-                folder.Delete(recursive: true);
+                subdirectory.Delete(recursive: true);
             }
             else
             {

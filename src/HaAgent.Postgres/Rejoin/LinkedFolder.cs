@@ -3,19 +3,19 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>A part of a data directory that lies elsewhere: <c>pg_wal</c>, or a tablespace.</summary>
+/// <summary>A directory outside the data directory that <c>pg_wal</c> or a tablespace links to.</summary>
 /// <remarks>
-/// Not everything in that folder belongs to this server. Clusters of several major versions can share a tablespace folder, each with a subfolder
-/// of its own (<c>PG_15_202209061</c>). This is normal after an upgrade, for the old and the new cluster.
+/// The directory may contain files of other servers. Clusters of different major versions can share a tablespace
+/// directory, each with its own subdirectory such as <c>PG_15_202209061</c>. This is normal after an upgrade.
 /// </remarks>
 /// <param name="Link">The symbolic link in the data directory.</param>
-/// <param name="Folder">What it points to, with all links resolved.</param>
-/// <param name="Prefix">What the names of the server's own entries begin with; empty: every entry is its own.</param>
+/// <param name="Folder">The link's target, with all symbolic links resolved.</param>
+/// <param name="Prefix">The name prefix of this server's entries. Empty if all entries belong to this server.</param>
 internal readonly record struct LinkedFolder(string Link, string Folder, string Prefix)
 {
     /// <summary>
-    /// Only folders that exist. Without a <c>PG_VERSION</c> it is not known which files of a tablespace belong to the server, so tablespaces are
-    /// left out.
+    /// Returns the linked directories that exist. Tablespaces are omitted if <c>PG_VERSION</c> is missing, because
+    /// their files cannot then be attributed to this server.
     /// </summary>
     public static List<LinkedFolder> Of(string dataDirectory)
     {
@@ -35,7 +35,9 @@ internal readonly record struct LinkedFolder(string Link, string Folder, string 
         ];
     }
 
-    /// <summary>The prefix of a server's folder in a tablespace; null when the data directory does not tell its version.</summary>
+    /// <summary>
+    /// Returns the prefix of this server's subdirectory in a tablespace, or null if <c>PG_VERSION</c> cannot be read.
+    /// </summary>
     public static string? PrefixOf(string dataDirectory)
     {
         var file = Path.Combine(dataDirectory, "PG_VERSION");
@@ -44,7 +46,7 @@ internal readonly record struct LinkedFolder(string Link, string Folder, string 
             : null;
     }
 
-    /// <summary>What is in the folder and belongs to the server.</summary>
+    /// <summary>Returns the entries that belong to this server.</summary>
     public IEnumerable<FileSystemInfo> OwnEntries()
     {
         var prefix = Prefix;
@@ -53,15 +55,18 @@ internal readonly record struct LinkedFolder(string Link, string Folder, string 
             .Where(entry => entry.Name != "lost+found" && entry.Name.StartsWith(prefix, StringComparison.Ordinal));
     }
 
-    /// <summary>What is in the folder of a tablespace and does not belong to the server.</summary>
+    /// <summary>Returns the entries of a tablespace directory that do not belong to this server.</summary>
     public IEnumerable<string> OtherEntries() =>
         Prefix.Length == 0
             ? []
             : Directory.EnumerateFileSystemEntries(Folder).Except(OwnEntries().Select(entry => entry.FullName));
 
-    /// <summary>The data directory of another server that runs on this host and has the same files; null: there is none.</summary>
+    /// <summary>
+    /// Returns the data directory of another running server on this host that uses the same files, or null.
+    /// </summary>
     /// <remarks>
-    /// A copied data directory has the same links as the original. PostgreSQL does not notice, and the two servers destroy each other's files.
+    /// A copied data directory has the same links as the original. PostgreSQL does not detect this, and the two servers
+    /// would corrupt each other's files.
     /// </remarks>
     public string? OtherUser(string own)
     {

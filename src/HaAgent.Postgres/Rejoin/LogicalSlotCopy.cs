@@ -8,7 +8,10 @@ using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Asks the leader about its logical slots, and copies them. Both with the rights that <c>pg_rewind</c> needs there.</summary>
+/// <summary>
+/// Queries the leader's logical replication slots and copies them to this replica. Connects as the rewind user, whose
+/// privileges are sufficient for both.
+/// </summary>
 internal sealed class LogicalSlotCopy(ServerContext context)
 {
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);
@@ -22,122 +25,118 @@ internal sealed class LogicalSlotCopy(ServerContext context)
     )
     {
         LeaderSlots? answer = null;
-        var problem = await Steps
-            .TryAsync(async () =>
-            {
-                var rows = await QueryAsync(
-                        leader,
-                        PostgresQueries.SlotsOfLeader,
-                        slots.Select(slot => slot.Name).Append(own),
-                        stop
-                    )
-                    .ConfigureAwait(false);
-                var found = ImmutableArray.CreateBuilder<LeaderSlot>();
-                var places = 0;
-                foreach (var slot in slots)
-                {
-                    if (rows.Find(row => Is(row, slot)) is { } row && Xid(row[3]) is { } catalogXmin)
-                    {
-                        var objection = await ObjectionAsync(leader, slot, (string?)row[4], places, stop)
-                            .ConfigureAwait(false);
-                        places += objection is null ? 1 : 0;
-                        found.Add(new(slot.Name, catalogXmin, objection ?? ""));
-                    }
-                }
-
-                if (places > 0)
-                {
-                    // This takes a right of its own. Who lacks it must not stop its server for nothing.
-                    await QueryAsync(leader, PostgresQueries.SlotFilesOfLeader, found.Select(slot => slot.Name), stop)
-                        .ConfigureAwait(false);
-                }
-
-                answer = new("", found.ToImmutable(), Xid(rows.Find(row => row[0] is string name && name == own)?[3]));
-                return null;
-            })
-            .ConfigureAwait(false);
+        var problem = await Steps.TryAsync(async () =>
+        {
+            answer = await ReadLeaderSlotsAsync(leader, own, slots, stop);
+            return null;
+        });
         return answer ?? LeaderSlots.Unknown(problem ?? "");
     }
 
-    /// <summary>No server may run here.</summary>
+    /// <summary>Copies the leader's slot files into <c>pg_replslot</c>. The local server must be stopped.</summary>
     public Task<StepResult> CopyAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop) =>
         Steps.RunAsync(
             context,
             $"copying logical replication slots from {leader.Name} ({string.Join(", ", slots.Select(slot => slot.Name))})",
-            async () =>
-            {
-                if (context.Postmaster.Process is not ServerProcess.None)
-                {
-                    return "a server is running";
-                }
-
-                var files = new SlotFiles(context.DataDirectory);
-                foreach (
-                    var row in await QueryAsync(
-                            leader,
-                            PostgresQueries.SlotFilesOfLeader,
-                            slots.Select(slot => slot.Name),
-                            stop
-                        )
-                        .ConfigureAwait(false)
-                )
-                {
-                    if (slots.FirstOrDefault(slot => Is(row, slot)) is { } slot)
-                    {
-                        files.Put(slot.Name, (byte[])row[3]!); // a slot has a file
-                    }
-                }
-
-                return null;
-            }
+            () => CopySlotFilesAsync(leader, slots, stop)
         );
 
     /// <inheritdoc cref="IPostgresServer.FetchSlotWalAsync"/>
     public async Task<SlotWalFetch> FetchWalAsync(Upstream leader, string slot, CancellationToken stop)
     {
         SlotWal? wal = null;
-        var problem = await Steps
-            .TryAsync(async () =>
+        var problem = await Steps.TryAsync(async () =>
+        {
+            if (await ReadRangeAsync(slot, stop) is not var (restart, replayed))
             {
-                if (await ReadRangeAsync(slot, stop).ConfigureAwait(false) is not var (restart, replayed))
-                {
-                    return null;
-                }
+                return null;
+            }
 
-                var session = await ConnectAsync(leader, FetchTimeout, stop).ConfigureAwait(false);
-                await using (session.ConfigureAwait(false))
-                {
-                    wal = new(context, session, restart, replayed);
-                    return await wal.FetchAsync(slot, FetchTimeout / 2).ConfigureAwait(false);
-                }
-            })
-            .ConfigureAwait(false);
-        return new(wal?.State ?? SlotWalState.Unknown, problem ?? "");
+            await using var session = await ConnectAsync(leader, FetchTimeout, stop);
+            wal = new SlotWal(context, session, restart, replayed);
+            return await wal.FetchAsync(slot, FetchTimeout / 2);
+        });
+        return new SlotWalFetch(wal?.State ?? SlotWalState.Unknown, problem ?? "");
+    }
+
+    private async Task<LeaderSlots> ReadLeaderSlotsAsync(
+        Upstream leader,
+        string own,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    )
+    {
+        var names = slots.Select(slot => slot.Name).Append(own);
+        var rows = await QueryAsync(leader, PostgresQueries.SlotsOfLeader, names, stop);
+        var found = ImmutableArray.CreateBuilder<LeaderSlot>();
+        var places = 0;
+        foreach (var slot in slots)
+        {
+            if (rows.Find(row => Is(row, slot)) is { } row && Xid(row[3]) is { } catalogXmin)
+            {
+                var objection = await ObjectionAsync(leader, slot, (string?)row[4], places, stop);
+                places += objection is null ? 1 : 0;
+                found.Add(new LeaderSlot(slot.Name, catalogXmin, objection ?? ""));
+            }
+        }
+
+        if (places > 0)
+        {
+            // Reading the slot files needs a separate privilege. Test it now, so that the server is not stopped in vain.
+            await QueryAsync(leader, PostgresQueries.SlotFilesOfLeader, found.Select(slot => slot.Name), stop);
+        }
+
+        var memberSlotRow = rows.Find(row => row[0] is string name && name == own);
+        return new LeaderSlots("", found.ToImmutable(), Xid(memberSlotRow?[3]));
+    }
+
+    private async Task<string?> CopySlotFilesAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken stop
+    )
+    {
+        if (context.Postmaster.Process is not ServerProcess.None)
+        {
+            return "a server is running";
+        }
+
+        var files = new SlotFiles(context.DataDirectory);
+        var rows = await QueryAsync(leader, PostgresQueries.SlotFilesOfLeader, slots.Select(slot => slot.Name), stop);
+        foreach (var row in rows)
+        {
+            if (slots.FirstOrDefault(slot => Is(row, slot)) is { } slot)
+            {
+                files.Put(slot.Name, (byte[])row[3]!);
+            }
+        }
+
+        return null;
     }
 
     /// <returns>Null if the slot is gone or invalidated, or if replay has not reached it yet.</returns>
     private async Task<(Lsn Restart, Lsn Replayed)?> ReadRangeAsync(string slot, CancellationToken stop)
     {
-        var session = await context.ConnectAsync(Within, stop).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
+        await using var session = await context.ConnectAsync(Within, stop);
+        var rows = await session.QueryAsync(PostgresQueries.SlotRestartAndReplay, slot);
+        if (
+            rows is not [[string from, string to]]
+            || !Lsn.TryParse(from, out var restart)
+            || !Lsn.TryParse(to, out var replayed)
+        )
         {
-            var rows = await session.QueryAsync(PostgresQueries.SlotRestartAndReplay, slot).ConfigureAwait(false);
-            if (
-                rows is not [[string from, string to]]
-                || !Lsn.TryParse(from, out var restart)
-                || !Lsn.TryParse(to, out var replayed)
-            )
-            {
-                return null;
-            }
-
-            return restart <= replayed ? (restart, replayed) : null;
+            return null;
         }
+
+        return restart <= replayed ? (restart, replayed) : null;
     }
 
-    /// <summary>PostgreSQL would not start with some of these, and of the others nobody would get a row.</summary>
-    /// <param name="places">So many others are to be copied with it.</param>
-    /// <returns>Null: it can be copied. Empty: it is here already.</returns>
+    /// <summary>
+    /// Checks for conditions under which a copied slot would prevent PostgreSQL from starting, or could not be decoded
+    /// from.
+    /// </summary>
+    /// <param name="places">The number of other slots that will be copied along with this one.</param>
+    /// <returns>Null if the slot can be copied, an empty string if it already exists, otherwise the reason.</returns>
     private async Task<string?> ObjectionAsync(
         Upstream leader,
         PermanentSlot slot,
@@ -151,49 +150,50 @@ internal sealed class LogicalSlotCopy(ServerContext context)
             return "wal_level is not logical in the configuration";
         }
 
-        return await Steps
-            .TryAsync(async () =>
-            {
-                var session = await context.ConnectAsync(Within, stop).ConfigureAwait(false);
-                await using (session.ConfigureAwait(false))
-                {
-                    var rows = await session.QueryAsync(PostgresQueries.RoomForSlot, slot.Name).ConfigureAwait(false);
-                    if (rows is not [[false, int room, string replay]])
-                    {
-                        return "";
-                    }
-
-                    if (room <= places)
-                    {
-                        return "max_replication_slots is used up";
-                    }
-
-                    if (!Lsn.TryParse(restart, out var from) || !Lsn.TryParse(replay, out var replayed))
-                    {
-                        return "the slot of the primary has lost its WAL";
-                    }
-
-                    if (await WalObjectionAsync(leader, from, replayed, stop).ConfigureAwait(false) is { } objection)
-                    {
-                        return objection;
-                    }
-
-                    await session.ExecuteAsync(PostgresQueries.Load(slot.Plugin!)).ConfigureAwait(false); // a logical slot has one
-                    return null;
-                }
-            })
-            .ConfigureAwait(false);
+        return await Steps.TryAsync(() => ValidateOnLocalServerAsync(leader, slot, restart, places, stop));
     }
 
-    /// <summary>A copy costs a restart, so check first that its WAL could be fetched afterwards.</summary>
+    private async Task<string?> ValidateOnLocalServerAsync(
+        Upstream leader,
+        PermanentSlot slot,
+        string? restart,
+        int places,
+        CancellationToken stop
+    )
+    {
+        await using var session = await context.ConnectAsync(Within, stop);
+        var rows = await session.QueryAsync(PostgresQueries.RoomForSlot, slot.Name);
+        if (rows is not [[false, int room, string replay]])
+        {
+            return "";
+        }
+
+        if (room <= places)
+        {
+            return "max_replication_slots is used up";
+        }
+
+        if (!Lsn.TryParse(restart, out var from) || !Lsn.TryParse(replay, out var replayed))
+        {
+            return "the slot of the primary has lost its WAL";
+        }
+
+        if (await WalObjectionAsync(leader, from, replayed, stop) is { } objection)
+        {
+            return objection;
+        }
+
+        // Fails if the output plugin is not installed on this host.
+        await session.ExecuteAsync(PostgresQueries.Load(slot.Plugin!));
+        return null;
+    }
+
+    /// <summary>Copying a slot requires a restart, so check first that its WAL could be fetched afterwards.</summary>
     private async Task<string?> WalObjectionAsync(Upstream leader, Lsn restart, Lsn replayed, CancellationToken stop)
     {
-        var session = await ConnectAsync(leader, Within, stop).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
-        {
-            var wal = new SlotWal(context, session, restart, replayed);
-            return (await wal.FindGapAsync().ConfigureAwait(false)).Problem;
-        }
+        await using var session = await ConnectAsync(leader, Within, stop);
+        var wal = new SlotWal(context, session, restart, replayed);
+        return (await wal.FindGapAsync()).Problem;
     }
 
     private Task<SqlSession> ConnectAsync(Upstream leader, TimeSpan timeout, CancellationToken stop)
@@ -213,11 +213,8 @@ internal sealed class LogicalSlotCopy(ServerContext context)
         CancellationToken stop
     )
     {
-        var session = await ConnectAsync(leader, Within, stop).ConfigureAwait(false);
-        await using (session.ConfigureAwait(false))
-        {
-            return await session.QueryAsync(query, string.Join(',', names)).ConfigureAwait(false);
-        }
+        await using var session = await ConnectAsync(leader, Within, stop);
+        return await session.QueryAsync(query, string.Join(',', names));
     }
 
     private static bool Is(object?[] row, PermanentSlot slot) =>

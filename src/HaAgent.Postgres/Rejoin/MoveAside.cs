@@ -4,14 +4,18 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Postgres.Rejoin;
 
 /// <summary>
-/// Moves a data directory, and its parts in other folders, to folders beside them that end in <c>.failed</c>. It moves everything or nothing.
+/// Renames a data directory, and the contents of its linked directories, to sibling directories with the suffix
+/// <c>.failed</c>. If one move fails, all are undone.
 /// </summary>
 internal sealed class MoveAside(ILogger log)
 {
     private readonly Stack<Action> _undo = new();
 
-    /// <param name="linkedFolders">Of the data directory. They stay, with their owner and mode, and only what is in them is moved.</param>
-    /// <exception cref="IOException">Something could not be moved. Everything is where it was.</exception>
+    /// <summary>Moves the data.</summary>
+    /// <param name="linkedFolders">
+    /// The linked directories. They keep their owner and mode, and only their contents are moved.
+    /// </param>
+    /// <exception cref="IOException">A move failed, and all earlier moves were undone.</exception>
     public void Run(string dataDirectory, List<LinkedFolder> linkedFolders)
     {
         var target = TargetOf(dataDirectory);
@@ -23,7 +27,8 @@ internal sealed class MoveAside(ILogger log)
             }
 
             Clear(target);
-            Move(dataDirectory, target); // last, because a folder elsewhere may be a volume of its own, and nothing can be moved out of that
+            // Move the data directory last: a linked directory is more likely to fail, because it may be a mount point.
+            Move(dataDirectory, target);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -33,16 +38,17 @@ internal sealed class MoveAside(ILogger log)
             }
 
             throw new IOException(
-                $"{e.Message}. Everything was left where it is: move or remove {dataDirectory} by hand, with what its links point to",
+                $"{e.Message}. Everything was left where it is: move or remove {dataDirectory} manually, including the targets of its links",
                 e
             );
         }
 
         foreach (var linked in linkedFolders)
         {
-            // The next cluster may use the same folder, so the old data must not point there any more.
+            // The next cluster may use the same directory, so the old data must no longer link to it.
             var link = Path.Combine(target, Path.GetRelativePath(dataDirectory, linked.Link));
-            if (new FileInfo(link).LinkTarget is not null) // it is missing if an earlier removal got that far
+            // An interrupted removal may already have deleted the link.
+            if (new FileInfo(link).LinkTarget is not null)
             {
                 File.Delete(link);
                 Directory.CreateSymbolicLink(link, TargetOf(linked.Folder));
@@ -74,7 +80,8 @@ internal sealed class MoveAside(ILogger log)
 
         try
         {
-            // An agent that was killed in the middle has already moved some folders, which belong to the rest. Older ones have the same names.
+            // If an agent was killed during a move, the target already contains part of this data and must be kept. A
+            // name conflict shows that the target is from an older move instead.
             if (entries.Exists(entry => Path.Exists(Path.Combine(target, entry.Name))))
             {
                 Clear(target);
@@ -97,7 +104,7 @@ internal sealed class MoveAside(ILogger log)
         }
     }
 
-    /// <summary>Never copies: between two volumes it fails.</summary>
+    /// <summary>Renames without copying, and therefore fails across file systems.</summary>
     private void Move(string from, string to)
     {
         try

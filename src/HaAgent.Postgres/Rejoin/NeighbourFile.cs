@@ -2,12 +2,15 @@ using HaAgent.Postgres.Config;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>A note about a data directory, in a file beside it, because the inside belongs to PostgreSQL and its tools.</summary>
+/// <summary>
+/// A small state file that describes a data directory. It is stored next to the directory, whose contents belong to
+/// PostgreSQL and its tools.
+/// </summary>
 /// <remarks>
-/// Beside a mount point directly below a folder of root, no file can be created. Then the file is in the run directory. A reboot empties that,
-/// so the note is also stored with the data directory itself.
+/// If the parent directory is not writable, the file is stored in the run directory. Because a reboot empties that
+/// directory, the content is then also stored in an extended attribute of the data directory.
 /// </remarks>
-/// <param name="name">What it is about, e.g. <c>creating</c>.</param>
+/// <param name="name">The suffix of the file name, for example <c>creating</c>.</param>
 internal sealed class NeighbourFile(PostgresOptions options, string name)
 {
     public string Location => Of(options, name);
@@ -18,15 +21,15 @@ internal sealed class NeighbourFile(PostgresOptions options, string name)
             : Path.Combine(
                 options.RunDirectory!,
                 $"{options.DataDirectory.Replace('/', '-').TrimStart('-')}.haagent-{name}"
-            ); // tested by IsBeside
+            );
 
     public bool Exists => File.Exists(Location) || FolderAttribute.Read(options.DataDirectory, name) is not null;
 
-    /// <returns>Null when there is none.</returns>
+    /// <summary>Returns the content, or null if the file does not exist.</summary>
     public string? Read() =>
         File.Exists(Location) ? File.ReadAllText(Location) : FolderAttribute.Read(options.DataDirectory, name);
 
-    /// <exception cref="IOException">It cannot be written.</exception>
+    /// <exception cref="IOException">The file cannot be written.</exception>
     public void Write(string content)
     {
         AtomicFile.Write(Location, content);
@@ -41,7 +44,7 @@ internal sealed class NeighbourFile(PostgresOptions options, string name)
         if (File.Exists(Location))
         {
             File.Delete(Location);
-            UnixFile.SynchronizeDirectory(Path.GetDirectoryName(Location)!); // a file has one
+            UnixFile.SynchronizeDirectory(Path.GetDirectoryName(Location)!);
         }
 
         FolderAttribute.Remove(options.DataDirectory, name);

@@ -3,16 +3,18 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Makes a replica by <c>pg_basebackup</c>.</summary>
+/// <summary>Creates a replica with <c>pg_basebackup</c>.</summary>
 internal sealed class PgBaseBackup(ServerContext context, DataDirectoryRemoval removal)
 {
     private const int Tries = 2;
     private static readonly TimeSpan BetweenTries = TimeSpan.FromSeconds(5);
 
-    /// <summary>Nobody knows how long the copy of a cluster takes. Cancelling the job ends it.</summary>
+    /// <summary>
+    /// Effectively unlimited, because the size of the cluster is unknown. Canceling the job kills the tool.
+    /// </summary>
     private static readonly TimeSpan Within = TimeSpan.FromDays(7);
 
-    /// <returns>What failed; null when done.</returns>
+    /// <returns>An error message, or null on success.</returns>
     public async Task<string?> CopyAsync(UpstreamAddress source, CancellationToken stop)
     {
         var problem = "";
@@ -20,22 +22,26 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryRemoval r
         {
             if (i > 0)
             {
-                await Task.Delay(BetweenTries, context.Clock, stop).ConfigureAwait(false);
+                await Task.Delay(BetweenTries, context.Clock, stop);
             }
 
-            var tablespaces = await new CopiedTablespaces(context).AskAsync(source, stop).ConfigureAwait(false);
+            var tablespaces = await new CopiedTablespaces(context).AskAsync(source, stop);
             if (removal.PrepareForCreation("basebackup", tablespaces) is { } obstacle)
             {
                 return obstacle;
             }
 
-            problem = await TryAsync(source, stop).ConfigureAwait(false);
+            problem = await TryAsync(source, stop);
             if (problem is null)
             {
                 return null;
             }
 
-            PgLog.StepFailed(context.Log, $"try {i + 1} of {Tries} to copy {source.Host}:{source.Port}", problem);
+            PgLog.StepFailed(
+                context.Log,
+                $"base backup of {source.Host}:{source.Port} (attempt {i + 1} of {Tries})",
+                problem
+            );
         }
 
         return problem;
@@ -65,17 +71,17 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryRemoval r
         ProcessResult result;
         try
         {
-            result = await context.Runner.RunAsync(command, Within, stop).ConfigureAwait(false);
+            result = await context.Runner.RunAsync(command, Within, stop);
         }
         catch (OperationCanceledException)
         {
-            await ClearAsync().ConfigureAwait(false);
+            await ClearAsync();
             throw;
         }
 
         if (!result.Succeeded)
         {
-            await ClearAsync().ConfigureAwait(false);
+            await ClearAsync();
             return $"pg_basebackup: {result.Complaint}";
         }
 
@@ -85,11 +91,12 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryRemoval r
     }
 
     /// <remarks>
-    /// The tool has a second process, which receives WAL. It survives when the first one is killed, and would write into the next copy.
+    /// pg_basebackup streams WAL in a second process. That process survives if the first is killed, and would write
+    /// into the next base backup.
     /// </remarks>
     private async Task ClearAsync()
     {
-        await OrphanedTools.EndAsync(context.DataDirectory, context.Clock).ConfigureAwait(false);
+        await OrphanedTools.EndAsync(context.DataDirectory, context.Clock);
         removal.ClearUnfinished();
     }
 }

@@ -6,47 +6,52 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Makes a diverged data directory a copy of the leader's by <c>pg_rewind</c>.</summary>
-/// <param name="saveDivergedWal"><see cref="IPostgresServer.SaveDivergedWalAsync"/>.</param>
+/// <summary>Synchronizes a diverged data directory with the leader by running <c>pg_rewind</c>.</summary>
+/// <param name="saveDivergedWal">See <see cref="IPostgresServer.SaveDivergedWalAsync"/>.</param>
 internal sealed class PgRewind(
     ServerContext context,
     Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
 )
 {
-    /// <summary>It reads the whole WAL since the divergence and copies the differences. Cancelling the job ends it.</summary>
+    /// <summary>
+    /// Generous, because the tool reads all WAL since the fork point and copies the changed blocks. Canceling the job
+    /// kills it.
+    /// </summary>
     private static readonly TimeSpan Within = TimeSpan.FromDays(1);
     private static readonly TimeSpan LeaderAnswersWithin = TimeSpan.FromSeconds(5);
 
     /// <summary>The exit code of a PostgreSQL program that has reported its error.</summary>
     private const int OwnFailure = 1;
 
-    /// <summary>Characters. Only the last part of the tools' output is kept.</summary>
+    /// <summary>
+    /// Output shorter than this many characters has certainly not been truncated by the process runner.
+    /// </summary>
     private const int SurelyWhole = 64 * 1024;
 
-    /// <summary>The last one follows an option that pg_rewind does not know.</summary>
+    /// <summary>Texts that indicate an error message. The last one is printed after an unknown option.</summary>
     private static readonly string[] SignsOfAnError = ["error:", "fatal:", "--help\" for more information"];
 
     private readonly WalRescue _wal = new(context);
     private readonly SingleUserRecovery _recovery = new(context);
 
-    /// <summary>The part of the work that needs no other server. When it was done once, the next call does nothing.</summary>
-    /// <returns>The reason why a rewind is not possible now; null: there is none.</returns>
+    /// <summary>Performs the steps that do not need the leader. Calling it again has no further effect.</summary>
+    /// <returns>The reason why a rewind is not possible now, or null if it is.</returns>
     public async Task<RewindResult?> PrepareAsync(CancellationToken stop) =>
-        await GuardedAsync(() => TryToPrepareAsync(stop)).ConfigureAwait(false);
+        await GuardedAsync(() => TryToPrepareAsync(stop));
 
     public async Task<RewindResult> RunAsync(Upstream leader, CancellationToken stop) =>
-        (await GuardedAsync(async () => await TryAsync(leader, stop).ConfigureAwait(false)).ConfigureAwait(false))!; // it always tells
+        (await GuardedAsync(async () => await TryAsync(leader, stop)))!;
 
     private async Task<RewindResult?> GuardedAsync(Func<Task<RewindResult?>> step)
     {
         try
         {
-            return await step().ConfigureAwait(false);
+            return await step();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Without a marker, pg_rewind was not started, or has changed nothing. The data directory is not damaged, for example when the disk
-            // is full.
+            // Without the marker, pg_rewind has not changed anything, so an error such as a full disk has not damaged
+            // the data directory.
             return Report(context.RewindMarker.Exists ? RewindOutcome.Failed : RewindOutcome.NotBegun, e.Message);
         }
     }
@@ -55,16 +60,18 @@ internal sealed class PgRewind(
     {
         if (context.Postmaster.Process is not ServerProcess.None)
         {
-            return Report(RewindOutcome.NotBegun, "the server is running"); // its last processes may only just be ending
+            // The server's last processes may still be exiting, so the rewind is retried.
+            return Report(RewindOutcome.NotBegun, "the server is running");
         }
 
         if (context.Layout.Objection(context.Configuration) is { } objection)
         {
-            // pg_rewind may also start a server. Its failure does not mean that the data is damaged, so the data must not be removed. Try again.
+            // pg_rewind may start a server itself, which this problem would prevent. The data is intact and must not be
+            // removed, so the rewind is retried.
             return Report(RewindOutcome.NotBegun, objection);
         }
 
-        if (await ObstacleAsync(stop).ConfigureAwait(false) is { } obstacle)
+        if (await ObstacleAsync(stop) is { } obstacle)
         {
             return Report(RewindOutcome.NotPossible, obstacle);
         }
@@ -73,13 +80,13 @@ internal sealed class PgRewind(
         {
             return Report(
                 RewindOutcome.Failed,
-                "an earlier rewind was broken off: what lies here is of two histories, and only a new copy helps"
+                "an earlier rewind was interrupted: the data directory mixes two histories and must be reinitialized"
             );
         }
 
-        await _wal.ArchiveReadyAsync(stop).ConfigureAwait(false);
-        var control = await context.ControlData.FactsAsync(stop).ConfigureAwait(false);
-        if (!TellsItsTimeline(control) && await _recovery.RunAsync(stop).ConfigureAwait(false) is { } problem)
+        await _wal.ArchiveReadyAsync(stop);
+        var control = await context.ControlData.FactsAsync(stop);
+        if (!TellsItsTimeline(control) && await _recovery.RunAsync(stop) is { } problem)
         {
             return Report(
                 HasNoSpaceLeft() ? RewindOutcome.NotBegun : RewindOutcome.Failed,
@@ -98,7 +105,7 @@ internal sealed class PgRewind(
         }
 
         var remembered = context.Copies.RememberForRewind(context.Configuration);
-        if (await TryToPrepareAsync(stop).ConfigureAwait(false) is { } obstacle)
+        if (await TryToPrepareAsync(stop) is { } obstacle)
         {
             return obstacle;
         }
@@ -108,24 +115,20 @@ internal sealed class PgRewind(
         ProcessResult result;
         try
         {
-            if (
-                await preparation
-                    .FindObstacleAsync(address, isRemote: leader.Remote is not null, stop)
-                    .ConfigureAwait(false) is
-                { } found
-            )
+            var isRemote = leader.Remote is not null;
+            if (await preparation.FindObstacleAsync(address, isRemote, stop) is { } found)
             {
                 return Report(found.Outcome, found.Detail);
             }
 
-            // Crash recovery has recycled no segment: see SingleUserRecovery.
-            var facts = await new Divergence(context).CompareAsync(leader, stop).ConfigureAwait(false);
-            if (await saveDivergedWal(facts, stop).ConfigureAwait(false) is { Done: false } unsaved)
+            // The diverged WAL is still complete, because crash recovery was run without recycling segments.
+            var facts = await new Divergence(context).CompareAsync(leader, stop);
+            if (await saveDivergedWal(facts, stop) is { Done: false } unsaved)
             {
                 return Report(RewindOutcome.NotBegun, unsaved.Detail);
             }
 
-            result = await RunToolAsync(address, stop).ConfigureAwait(false);
+            result = await RunToolAsync(address, stop);
         }
         finally
         {
@@ -133,9 +136,19 @@ internal sealed class PgRewind(
         }
 
         context.Copies.PutBack(remembered);
+        return await EvaluateResultAsync(result, address, stop);
+    }
+
+    private async Task<RewindResult> EvaluateResultAsync(
+        ProcessResult result,
+        UpstreamAddress address,
+        CancellationToken stop
+    )
+    {
         if (result.Succeeded)
         {
-            context.RewindMarker.Remove(); // from here on a failure does not cost the data directory
+            // Remove the marker first, so that a later failure does not invalidate the data directory.
+            context.RewindMarker.Remove();
             if (context.Configuration.HasLogicalSlots)
             {
                 new SlotFiles(context.DataDirectory).RemoveLogical();
@@ -149,14 +162,14 @@ internal sealed class PgRewind(
         {
             return Report(
                 RewindOutcome.Failed,
-                $"broken off after it had begun to change files: only a new copy helps (pg_rewind: {result.Complaint})"
+                $"interrupted after it had begun to change files: the member must be reinitialized (pg_rewind: {result.Complaint})"
             );
         }
 
         context.RewindMarker.Remove();
 
-        var leaderIsWell = await LeaderIsWellAsync(address, stop).ConfigureAwait(false);
-        var usable = await context.ControlData.FactsAsync(stop).ConfigureAwait(false) is not null;
+        var leaderIsWell = await LeaderIsWellAsync(address, stop);
+        var usable = await context.ControlData.FactsAsync(stop) is not null;
         return Report(
             leaderIsWell || !usable ? RewindOutcome.Failed : RewindOutcome.NotBegun,
             $"pg_rewind: {result.Complaint}"
@@ -171,12 +184,16 @@ internal sealed class PgRewind(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            context.RewindMarker.Remove(); // the marker may exist in spite of the error, and would cost the data directory
+            // The marker may exist despite the error, and would invalidate the intact data directory.
+            context.RewindMarker.Remove();
             throw;
         }
     }
 
-    /// <summary>Crash recovery creates new WAL files, and fails if there is no space for them. It can be repeated.</summary>
+    /// <summary>
+    /// Whether a full disk may have caused crash recovery to fail. Recovery needs space for new WAL segments, and can
+    /// be retried.
+    /// </summary>
     private bool HasNoSpaceLeft()
     {
         const long TwoWalFiles = 32 << 20;
@@ -185,8 +202,8 @@ internal sealed class PgRewind(
     }
 
     /// <summary>
-    /// Whether pg_rewind has ended before it began to copy. It must have ended by itself with an error message, its output must be complete, and
-    /// the output must not have the line that pg_rewind writes, with progress messages on, when it begins to copy.
+    /// Whether pg_rewind failed before it began to copy. It must have exited with its own error message, and its
+    /// complete output must lack the <c>--progress</c> line that announces the copying.
     /// </summary>
     private static bool HasChangedNothing(ProcessResult result)
     {
@@ -197,10 +214,10 @@ internal sealed class PgRewind(
             && !said.Contains("need to copy", StringComparison.Ordinal);
     }
 
-    /// <summary>Whether pg_rewind can read from the control file where this server ended, and on which timeline.</summary>
+    /// <summary>Whether the control file shows pg_rewind the server's final LSN and timeline.</summary>
     /// <remarks>
-    /// Before version 16 it reads only the timeline of the last checkpoint. That is an older one when the server was promoted and ended before
-    /// its first checkpoint. Then pg_rewind would find nothing to do.
+    /// Before version 16, pg_rewind reads only the timeline of the last checkpoint. If the server switched timelines
+    /// and stopped before its next checkpoint, that timeline is outdated, and pg_rewind would find nothing to do.
     /// </remarks>
     private static bool TellsItsTimeline(ControlFacts? control) =>
         control?.State switch
@@ -210,23 +227,29 @@ internal sealed class PgRewind(
             _ => false,
         };
 
-    /// <summary>The reason why a rewind cannot work at all; null: there is none.</summary>
+    /// <summary>Returns why a rewind cannot work at all, or null.</summary>
     private async Task<string?> ObstacleAsync(CancellationToken stop)
     {
         var tool = context.Configuration.Tool("pg_rewind");
         if (!UnixFile.IsExecutable(tool))
         {
-            return $"{tool} is not there: is postgresql.bin_dir right?";
+            return $"{tool} does not exist: check postgresql.bin_dir";
         }
 
-        var control = await context.ControlData.FactsAsync(stop).ConfigureAwait(false);
-        return control is null ? "the local control file cannot be read"
-            : !control.ChecksumsOrHints ? "neither wal_log_hints nor data checksums were on when this server last ran"
-            : null;
+        var control = await context.ControlData.FactsAsync(stop);
+        if (control is null)
+        {
+            return "the local control file cannot be read";
+        }
+
+        return control.ChecksumsOrHints
+            ? null
+            : "neither wal_log_hints nor data checksums were on when this server last ran";
     }
 
     /// <summary>
-    /// Runs the tool again as long as each run misses another WAL file that can be fetched from the archive.
+    /// Runs pg_rewind, and repeats it as long as it fails on a missing WAL segment that can be restored from the
+    /// archive.
     /// </summary>
     private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken stop)
     {
@@ -245,19 +268,16 @@ internal sealed class PgRewind(
             environment[name] = value;
         }
 
-        var arguments = Arguments(connection, out var restoresItself); // reads files: if that fails, the data is not yet marked as damaged
+        // This reads files and may fail, so do it before the marker is written.
+        var arguments = Arguments(connection, out var restoresItself);
         Mark();
         while (true)
         {
             var command = new Command(context.Configuration.Tool("pg_rewind"), arguments) { Environment = environment };
-            var result = await context.Runner.RunAsync(command, Within, stop).ConfigureAwait(false);
-            if (
-                result.Succeeded
-                || restoresItself
-                || WalRescue.MissingFile(result.Error + result.Output) is not { } missing
-                || !fetched.Add(missing)
-                || !await _wal.RestoreAsync(missing, stop).ConfigureAwait(false)
-            )
+            var result = await context.Runner.RunAsync(command, Within, stop);
+            var isFinal = result.Succeeded || restoresItself;
+            var missing = isFinal ? null : WalRescue.MissingFile(result.Error + result.Output);
+            if (missing is null || !fetched.Add(missing) || !await _wal.RestoreAsync(missing, stop))
             {
                 return result;
             }
@@ -277,7 +297,8 @@ internal sealed class PgRewind(
         ];
         var elsewhere = context.Options.ConfigDirectory != context.DataDirectory;
 
-        // pg_rewind takes the command from the server's files, and fails if it is not there. A former primary does not have it there.
+        // With --restore-target-wal, pg_rewind fails unless the server's files set restore_command. Those of a former
+        // primary do not.
         restoresItself =
             (!elsewhere || version.Has(PostgresCapability.RewindConfigFile))
             && ConfReader.Read(context.Files.ConfPath(configuration)).InForce("restore_command")
@@ -299,13 +320,13 @@ internal sealed class PgRewind(
     {
         try
         {
-            var session = await SqlSession
-                .OpenAsync(context.Connections.ForRewind(leader), context.Clock, LeaderAnswersWithin, stop)
-                .ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
-            {
-                return (await session.QueryAsync(PostgresQueries.IsInRecovery).ConfigureAwait(false)) is [[false]];
-            }
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.ForRewind(leader),
+                context.Clock,
+                LeaderAnswersWithin,
+                stop
+            );
+            return (await session.QueryAsync(PostgresQueries.IsInRecovery)) is [[false]];
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
@@ -321,7 +342,7 @@ internal sealed class PgRewind(
         }
         else if (outcome is RewindOutcome.NotBegun)
         {
-            PgLog.StepFailed(context.Log, "rewind", $"{detail}. It will be tried again");
+            PgLog.StepFailed(context.Log, "rewind", $"{detail}. It will be retried");
         }
         else
         {

@@ -4,12 +4,16 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>The recovery settings of a new cluster that is made from a backup: from where WAL comes, and where its replay ends.</summary>
+/// <summary>
+/// Computes the recovery settings for bootstrapping from a backup: where WAL comes from, and where replay ends.
+/// </summary>
 internal static class RecoveryTarget
 {
     private const string Action = "recovery_target_action";
 
-    /// <summary>Settings of a standby, which never ends its recovery by itself, and old names.</summary>
+    /// <summary>
+    /// Settings that apply only to a standby, which never ends recovery by itself, and obsolete settings.
+    /// </summary>
     private static readonly string[] OfStandbys =
     [
         "primary_conninfo",
@@ -21,17 +25,17 @@ internal static class RecoveryTarget
         "recovery_min_apply_delay",
     ];
 
-    /// <summary>Found before hours of restoring, not after them.</summary>
-    public static string? Objection(BootstrapMethod method) =>
-        Objection(
-            PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf),
-            $"bootstrap.{method.Name}.recovery_conf"
-        );
+    /// <summary>
+    /// Returns why the configured settings cannot be used, or null. Called before the restore, which may take hours.
+    /// </summary>
+    public static string? Validate(BootstrapMethod method) =>
+        Validate(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf), $"bootstrap.{method.Name}.recovery_conf");
 
+    /// <summary>Returns the settings to use after the bootstrap command has run.</summary>
     /// <returns>
-    /// The settings, or why they cannot be used. Neither: the program has left a whole server, and nothing is to be fetched for it.
+    /// The settings, or an error message. Both are null if the restored directory needs no archive recovery.
     /// </returns>
-    public static (SortedDictionary<string, string>? Settings, string? Objection) Of(
+    public static (SortedDictionary<string, string>? Settings, string? Error) Of(
         BootstrapMethod method,
         string dataDirectory
     )
@@ -50,8 +54,8 @@ internal static class RecoveryTarget
         {
             return (
                 null,
-                $"bootstrap.{method.Name}: the program has set up a standby (standby.signal), and a standby never becomes the first primary. Have it set up a recovery "
-                    + "(recovery.signal)"
+                $"bootstrap.{method.Name}: the command created standby.signal, and a standby never becomes the first primary. "
+                    + "Make the command create recovery.signal instead"
             );
         }
 
@@ -66,10 +70,10 @@ internal static class RecoveryTarget
             kept[setting.Name] = setting.Value;
         }
 
-        return (Usable(kept), Objection(kept, "postgresql.auto.conf, which the program has written"));
+        return (Usable(kept), Validate(kept, "the postgresql.auto.conf that the command wrote"));
     }
 
-    private static string? Objection(SortedDictionary<string, string> settings, string place) =>
+    private static string? Validate(SortedDictionary<string, string> settings, string place) =>
         settings.GetValueOrDefault(Action) is { } action && action != "promote"
             ? $"{Action} = '{action}' in {place}: the new cluster would never become writable. Set it to 'promote', or leave it out"
             : null;

@@ -5,7 +5,9 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Makes a replica by the methods of <c>postgresql.create_replica_methods</c>: the first that succeeds ends it.</summary>
+/// <summary>
+/// Creates a replica by trying the methods of <c>postgresql.create_replica_methods</c> in order until one succeeds.
+/// </summary>
 internal sealed class ReplicaCreation(ServerContext context, DataDirectoryRemoval removal)
 {
     private readonly PgBaseBackup _baseBackup = new(context, removal);
@@ -15,58 +17,58 @@ internal sealed class ReplicaCreation(ServerContext context, DataDirectoryRemova
     public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) =>
         Steps.RunAsync(
             context,
-            plan.Source is { } source ? $"the copy of {source.Name}" : "the copy from a backup",
-            async () =>
-            {
-                UpstreamAddress? address = null;
-                if (plan.Source is { } named && !UpstreamAddress.TryParse(named.ConnUrl, out address))
-                {
-                    return $"cannot copy {named.Name}: its conn_url is '{named.ConnUrl}'";
-                }
-
-                if (context.Layout.ObjectionToCreation(context.Configuration) is { } objection)
-                {
-                    return objection;
-                }
-
-                var methods = Methods(plan);
-                var problems = new List<string>();
-                foreach (var method in methods)
-                {
-                    var overOldFiles =
-                        method.KeepsData && Directory.Exists(Path.Combine(context.DataDirectory, "base"));
-                    var problem = await Steps
-                        .TryAsync(() =>
-                            _progress.DuringAsync(
-                                enough => TryAsync(method, address, plan.SystemIdentifier, enough),
-                                overOldFiles,
-                                stop
-                            )
-                        )
-                        .ConfigureAwait(false);
-                    if (problem is null)
-                    {
-                        PgLog.ReplicaCreated(context.Log, method.Name);
-                        return null;
-                    }
-
-                    problems.Add(problem);
-                    if (problems.Count < methods.Count)
-                    {
-                        PgLog.MethodFailed(context.Log, method.Name, problem, methods[problems.Count].Name);
-                    }
-                }
-
-                if (context.Marker.Exists && context.Postmaster.Process is ServerProcess.None)
-                {
-                    removal.ClearUnfinished(); // what was kept for the next method
-                }
-
-                return problems.Count == 0
-                    ? "no method of postgresql.create_replica_methods works without a leader (no_leader)"
-                    : string.Join("; ", problems);
-            }
+            plan.Source is { } source ? $"replica creation from {source.Name}" : "replica creation from a backup",
+            () => TryMethodsAsync(plan, stop)
         );
+
+    private async Task<string?> TryMethodsAsync(CopyPlan plan, CancellationToken stop)
+    {
+        UpstreamAddress? address = null;
+        if (plan.Source is { } source && !UpstreamAddress.TryParse(source.ConnUrl, out address))
+        {
+            return $"cannot copy {source.Name}: its conn_url is '{source.ConnUrl}'";
+        }
+
+        if (context.Layout.ObjectionToCreation(context.Configuration) is { } layoutProblem)
+        {
+            return layoutProblem;
+        }
+
+        var methods = Methods(plan);
+        var problems = new List<string>();
+        foreach (var method in methods)
+        {
+            var hasExistingFiles = method.KeepsData && Directory.Exists(Path.Combine(context.DataDirectory, "base"));
+            var problem = await Steps.TryAsync(() =>
+                _progress.DuringAsync(
+                    token => TryAsync(method, address, plan.SystemIdentifier, token),
+                    hasExistingFiles,
+                    stop
+                )
+            );
+            if (problem is null)
+            {
+                PgLog.ReplicaCreated(context.Log, method.Name);
+                return null;
+            }
+
+            problems.Add(problem);
+            if (problems.Count < methods.Count)
+            {
+                PgLog.MethodFailed(context.Log, method.Name, problem, methods[problems.Count].Name);
+            }
+        }
+
+        if (context.Marker.Exists && context.Postmaster.Process is ServerProcess.None)
+        {
+            // Remove the files that were kept for a next method.
+            removal.ClearUnfinished();
+        }
+
+        return problems.Count == 0
+            ? "no method of postgresql.create_replica_methods works without a leader (no_leader)"
+            : string.Join("; ", problems);
+    }
 
     private List<ReplicaMethod> Methods(CopyPlan plan) =>
         plan.Plain
@@ -85,11 +87,11 @@ internal sealed class ReplicaCreation(ServerContext context, DataDirectoryRemova
         CancellationToken stop
     )
     {
-        // What an earlier try has left may hang in the kernel. This throws then, so nothing is begun beside it.
-        await OrphanedTools.EndAsync(context.DataDirectory, context.Clock).ConfigureAwait(false);
+        // This throws if a process of an earlier attempt is stuck in the kernel, so that no second writer is started.
+        await OrphanedTools.EndAsync(context.DataDirectory, context.Clock);
         return method.Program is { } program
-            ? await CopyAsync(method, program, source, systemIdentifier, stop).ConfigureAwait(false)
-            : await _baseBackup.CopyAsync(source!, stop).ConfigureAwait(false); // without a source, Methods leaves it out
+            ? await CopyAsync(method, program, source, systemIdentifier, stop)
+            : await _baseBackup.CopyAsync(source!, stop); // only selected if there is a source
     }
 
     private async Task<string?> CopyAsync(
@@ -129,16 +131,14 @@ internal sealed class ReplicaCreation(ServerContext context, DataDirectoryRemova
         string? problem;
         try
         {
-            problem = await _program
-                .RunAsync(
-                    "postgresql." + method.Name,
-                    program.Command[0],
-                    method.Arguments(context.Options.Scope, context.DataDirectory, connection),
-                    environment,
-                    systemIdentifier,
-                    stop
-                )
-                .ConfigureAwait(false);
+            problem = await _program.RunAsync(
+                "postgresql." + method.Name,
+                program.Command[0],
+                method.Arguments(context.Options.Scope, context.DataDirectory, connection),
+                environment,
+                systemIdentifier,
+                stop
+            );
         }
         catch (OperationCanceledException)
         {

@@ -1,10 +1,10 @@
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>A file next to the data directory that says: pg_rewind has begun to change it and has not finished.</summary>
+/// <summary>A file next to the data directory that marks a rewind or a removal as started but not finished.</summary>
 /// <remarks>
-/// An unfinished rewind looks complete. Its control file is written last, so a server would start from it, with pages of two histories. The tool
-/// cannot run again either, because it reads from the WAL what to copy, and the first run may have replaced that WAL (PostgreSQL documentation,
-/// "pg_rewind", Warning: take a new copy).
+/// An interrupted rewind leaves a directory that looks complete. The control file is updated last, so a server would
+/// start with pages from two histories. The rewind cannot be repeated either, because it determines what to copy from
+/// WAL that the first run may have replaced. See the warning in the PostgreSQL manual under "pg_rewind".
 /// </remarks>
 internal sealed class RewindMarker(PostgresOptions options)
 {
@@ -14,8 +14,11 @@ internal sealed class RewindMarker(PostgresOptions options)
 
     public bool Exists => _file.Exists;
 
-    /// <summary>The file is empty, so it fits on a full disk. Removing the data directory needs it, and may be the way to get room.</summary>
-    /// <exception cref="IOException">It cannot be written: nothing may be rewound then.</exception>
+    /// <summary>
+    /// Writes the marker. It is empty so that it fits on a full disk, where removing the data directory may be the only
+    /// way to free space.
+    /// </summary>
+    /// <exception cref="IOException">The marker cannot be written. The rewind must not start.</exception>
     public void Write() => _file.Write("");
 
     public void Remove() => _file.Remove();

@@ -5,52 +5,61 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Checks, before <c>pg_rewind</c> begins, for problems that would stop it after it has begun to change files.</summary>
+/// <summary>Checks for problems that would stop <c>pg_rewind</c> after it has begun to change files.</summary>
 /// <remarks>
-/// After such a failure only a new copy helps. <c>pg_rewind</c> reads every file of the leader and overwrites the file with the same name here.
-/// It also creates links to the leader's tablespaces, without checking what is in the folder.
+/// After such a failure the member must be reinitialized. <c>pg_rewind</c> reads every file of the leader and
+/// overwrites the local file of the same name. It also links to the leader's tablespace paths without checking their
+/// contents.
 /// </remarks>
 internal sealed class RewindPreparation(ServerContext context)
 {
-    /// <summary>Each file is opened: 200000 of them took 7 s, and a disk that has not read them lately needs longer.</summary>
+    /// <summary>The check opens every file. 200,000 files took 7 s, and a cold cache takes longer.</summary>
     private static readonly TimeSpan Within = TimeSpan.FromMinutes(2);
 
-    /// <summary>Where PostgreSQL raises it. A file without permission has the same code, and the text may be translated.</summary>
+    /// <summary>
+    /// The routine that raises "permission denied for function". An unreadable file has the same SQLSTATE, and the
+    /// message may be translated.
+    /// </summary>
     private const string RefusesFunction = "aclcheck_error";
 
     private readonly Dictionary<string, UnixFileMode> _modes = [];
 
-    /// <param name="isRemote">It is no member, so it does not publish whether it has made its first checkpoint.</param>
-    /// <returns>The problem; null: none was found.</returns>
+    /// <summary>
+    /// Checks the leader's files, creates missing tablespace directories, and makes local files writable.
+    /// </summary>
+    /// <param name="isRemote">
+    /// Whether the source is outside this cluster, and so does not publish whether it has checkpointed since its
+    /// promotion.
+    /// </param>
+    /// <returns>The failure, or null if no problem was found.</returns>
     public async Task<RewindResult?> FindObstacleAsync(UpstreamAddress leader, bool isRemote, CancellationToken stop)
     {
         try
         {
-            var session = await SqlSession
-                .OpenAsync(context.Connections.ForRewind(leader), context.Clock, Within, stop)
-                .ConfigureAwait(false);
-            await using (session.ConfigureAwait(false))
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.ForRewind(leader),
+                context.Clock,
+                Within,
+                stop
+            );
+            // The session has its own deadline.
+            await session.ExecuteAsync("SET statement_timeout = 0");
+            if (isRemote && await EnsureCheckpointAsync(session) is { } problem)
             {
-                await session.ExecuteAsync("SET statement_timeout = 0").ConfigureAwait(false); // the session has a deadline
-                if (isRemote && await EnsureCheckpointAsync(session).ConfigureAwait(false) is { } problem)
-                {
-                    return new(RewindOutcome.NotBegun, problem);
-                }
-
-                var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind).ConfigureAwait(false);
-                var files = await session.QueryAsync(PostgresQueries.FilesToRewind).ConfigureAwait(false);
-                return tablespaces
-                    .Select(row =>
-                        PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/'))
-                    )
-                    .Concat(files.Select(row => MakeWritable((string)row[0]!)))
-                    .FirstOrDefault(found => found is not null);
+                return new(RewindOutcome.NotBegun, problem);
             }
+
+            var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind);
+            var files = await session.QueryAsync(PostgresQueries.FilesToRewind);
+            return tablespaces
+                .Select(row => PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/')))
+                .Concat(files.Select(row => MakeWritable((string)row[0]!)))
+                .FirstOrDefault(found => found is not null);
         }
         catch (PostgresException e)
             when (e is { SqlState: PostgresErrorCodes.InsufficientPrivilege, Routine: RefusesFunction })
         {
-            return null; // pg_rewind needs the same functions, and reports the error before it changes anything
+            return null; // pg_rewind needs the same functions, and reports the error before it changes anything.
         }
         catch (PostgresException e) when (IsAboutAFile(e.SqlState))
         {
@@ -63,12 +72,12 @@ internal sealed class RewindPreparation(ServerContext context)
         {
             return new(
                 RewindOutcome.NotBegun,
-                $"the leader did not tell its files: {(e is PostgresException refusal ? SqlErrors.Describe(refusal) : e.Message)}"
+                $"the leader's files could not be listed: {(e is PostgresException refusal ? SqlErrors.Describe(refusal) : e.Message)}"
             );
         }
     }
 
-    /// <summary>Gives the files back the modes that they had.</summary>
+    /// <summary>Restores the modes of the files that were made writable.</summary>
     public void PutModesBack()
     {
         foreach (var (path, mode) in _modes.Where(changed => File.Exists(changed.Key)))
@@ -79,36 +88,44 @@ internal sealed class RewindPreparation(ServerContext context)
         _modes.Clear();
     }
 
-    /// <summary>Before version 16, <c>pg_rewind</c> finds nothing to do until the source has a checkpoint on its new timeline. A superuser may ask for one.</summary>
-    /// <returns>Why there is none; null: there is one now.</returns>
+    /// <summary>
+    /// Requests a checkpoint if the source has none on its new timeline. Before version 16, <c>pg_rewind</c> would
+    /// otherwise find nothing to do. This requires a superuser.
+    /// </summary>
+    /// <returns>An error message, or null if the checkpoint exists.</returns>
     private static async Task<string?> EnsureCheckpointAsync(SqlSession source)
     {
-        if (await source.QueryAsync(PostgresQueries.LacksFirstCheckpoint).ConfigureAwait(false) is not [[true]])
+        if (await source.QueryAsync(PostgresQueries.LacksFirstCheckpoint) is not [[true]])
         {
             return null;
         }
 
-        if (await source.QueryAsync(PostgresQueries.IsSuperuser).ConfigureAwait(false) is not [[true]])
+        if (await source.QueryAsync(PostgresQueries.IsSuperuser) is not [[true]])
         {
-            return "the remote primary has made no checkpoint since its promotion. Wait for it, or run CHECKPOINT there";
+            return "the remote primary has made no checkpoint since its promotion. "
+                + "Wait for it, or run CHECKPOINT there";
         }
 
         try
         {
-            await source.ExecuteAsync("CHECKPOINT").ConfigureAwait(false);
+            await source.ExecuteAsync("CHECKPOINT");
             return null;
         }
         catch (PostgresException e)
         {
-            // Its code is the same as for a file that cannot be read. But this may pass, so the data directory must not be given up.
+            // The SQLSTATE can be the same as for an unreadable file, but this failure may be temporary and must not
+            // cause the data directory to be discarded.
             return $"the checkpoint of the remote primary has failed. Its log says why ({SqlErrors.Describe(e)})";
         }
     }
 
-    /// <summary>Whether PostgreSQL could not open or read a file. It has no code of its own for some reasons, such as a socket: those are internal errors.</summary>
+    /// <summary>
+    /// Whether PostgreSQL could not open or read a file. Some causes, such as a socket, are reported as internal
+    /// errors.
+    /// </summary>
     /// <remarks>
-    /// Every other refusal may be temporary: too many clients, a server that is still starting, a password that is not changed everywhere yet.
-    /// The data directory must not be given up because of that.
+    /// Any other error may be temporary, such as too many clients, a server that is starting, or a password change in
+    /// progress. It must not cause the data directory to be discarded.
     /// </remarks>
     private static bool IsAboutAFile(string code) =>
         code
@@ -117,9 +134,10 @@ internal sealed class RewindPreparation(ServerContext context)
                 or PostgresErrorCodes.InternalError
         || code.StartsWith("58", StringComparison.Ordinal);
 
-    /// <summary>The folder of a tablespace that this server lacks is created, as pg_basebackup creates it.</summary>
+    /// <summary>Creates the directory of a tablespace that this server lacks, as pg_basebackup would.</summary>
     /// <param name="entries">
-    /// The leader's entries in it. pg_rewind copies all of them, and fails if one of the names exists here already. Other entries here stay.
+    /// The names in the leader's directory. pg_rewind copies all of them and fails if one already exists locally. Other
+    /// local entries are kept.
     /// </param>
     private RewindResult? PrepareTablespace(string oid, string location, string[] entries)
     {
@@ -128,7 +146,7 @@ internal sealed class RewindPreparation(ServerContext context)
             || new DirectoryInfo(Path.Combine(context.DataDirectory, "pg_tblspc", oid)).LinkTarget is not null
         )
         {
-            return null; // it lies in the data directory, or is here already
+            return null; // The tablespace is inside the data directory, or already exists locally.
         }
 
         try
@@ -141,21 +159,23 @@ internal sealed class RewindPreparation(ServerContext context)
                     is { } found
                 ? new(
                     RewindOutcome.NotPossible,
-                    $"the leader has a tablespace in {location}, and there is {found} here, where pg_rewind would write"
+                    $"the leader has a tablespace in {location}, and pg_rewind would collide with the local {found}"
                 )
                 : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Nothing has changed yet, and an operator can create the folder. So this is tried again.
+            // Nothing has changed yet and the operator can create the directory, so the rewind is retried.
             return new(
                 RewindOutcome.NotBegun,
-                $"the leader has a tablespace in {location}. Create that folder here and give it to the user of PostgreSQL ({e.Message})"
+                $"the leader has a tablespace in {location}. Create that directory on this host, owned by the PostgreSQL user ({e.Message})"
             );
         }
     }
 
-    /// <summary>A certificate's key is often read-only, even for its owner.</summary>
+    /// <summary>
+    /// Makes a file writable for pg_rewind. A TLS key, for example, is often read-only even for its owner.
+    /// </summary>
     private RewindResult? MakeWritable(string name)
     {
         var path = Path.Combine(context.DataDirectory, name);
@@ -168,7 +188,7 @@ internal sealed class RewindPreparation(ServerContext context)
         {
             return new(
                 RewindOutcome.NotPossible,
-                $"pg_rewind would have to write over {path}, which belongs to another user. Keep it outside of the data directory"
+                $"pg_rewind would have to overwrite {path}, which belongs to another user. Keep it outside of the data directory"
             );
         }
 

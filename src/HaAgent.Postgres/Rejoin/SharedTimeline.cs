@@ -8,43 +8,48 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres.Rejoin;
 
 /// <summary>
-/// The leader's history has a timeline with the number of the local one. This class compares the WAL to find out whether it is the same
-/// timeline.
+/// Compares WAL to determine whether the local timeline is the same as the timeline with that ID in the leader's
+/// history.
 /// </summary>
 /// <remarks>
-/// A timeline begins with a record that holds the time of the promotion, so its first record is unique. The leader must also have the same WAL
-/// as the local server directly before the local end, or before the point at which it left that timeline. No standby is further than its
-/// primary, because PostgreSQL sends only what is on disk.
+/// The first record of a timeline contains the time of the promotion and is therefore unique. In addition, the WAL must
+/// be equal just before the local end, or just before the leader left the timeline. A standby is never ahead of its
+/// primary, because PostgreSQL sends only flushed WAL.
 /// </remarks>
 internal static class SharedTimeline
 {
-    /// <summary>Of WAL; PostgreSQL can be built with another, and no distribution does.</summary>
+    /// <summary>The WAL page size. It is a build option, but all distributions use the default.</summary>
     private const int PageSize = 8192;
 
-    /// <summary>Of the first page of a file; the header of others is shorter.</summary>
+    /// <summary>The header size of a segment's first page. Other pages have a shorter header.</summary>
     private const int LongestPageHeader = 40;
 
     /// <summary>The offset of <c>xlp_pageaddr</c> in a page.</summary>
     private const int PositionInHeader = 8;
 
-    /// <summary>The first record of a timeline has at least so many bytes. The time of the promotion is among them, and in its checksum.</summary>
+    /// <summary>The minimum size of a timeline's first record. These bytes include the time of the promotion.</summary>
     private const int FirstRecord = 48;
 
-    /// <summary>Of a record: its checksum ends there.</summary>
+    /// <summary>The size of a record header, which ends with the record's checksum.</summary>
     private const int RecordHeader = 24;
 
-    /// <summary>Fewer bytes could be alike by chance.</summary>
+    /// <summary>Fewer bytes could be equal by chance.</summary>
     private const int Enough = 256;
 
-    /// <summary>Of a WAL file; all sizes are multiples of it.</summary>
+    /// <summary>Every WAL segment size is a multiple of this.</summary>
     private const ulong SmallestFile = 1 << 20;
 
-    /// <param name="timeline">Of the local server.</param>
-    /// <param name="newest">Of the leader, with its history in <paramref name="leaders"/>.</param>
-    /// <param name="localEnd">The local WAL is known to be complete up to here; unknown: only the beginning is compared.</param>
-    /// <returns>Null when the leader's history does not tell where that timeline began, or the WAL that would tell is gone.</returns>
+    /// <summary>Compares the WAL at the start of the timeline and at its last common position.</summary>
+    /// <param name="timeline">The timeline of the local server.</param>
+    /// <param name="newest">The leader's current timeline, whose history is <paramref name="leaders"/>.</param>
+    /// <param name="localEnd">
+    /// The LSN up to which the local WAL is complete. If it is unknown, only the start is compared.
+    /// </param>
+    /// <returns>
+    /// Null if the leader's history does not show where the timeline began, or if the required WAL is gone.
+    /// </returns>
     /// <exception cref="IOException">The local WAL could not be read.</exception>
-    /// <exception cref="Npgsql.NpgsqlException">The leader could not be asked.</exception>
+    /// <exception cref="Npgsql.NpgsqlException">The leader could not be queried.</exception>
     public static async Task<bool?> IsOneAsync(
         string dataDirectory,
         SqlSession leader,
@@ -54,7 +59,7 @@ internal static class SharedTimeline
         Lsn localEnd
     )
     {
-        // A line tells where its timeline ended, and the next one began there.
+        // Each history line gives the LSN at which its timeline ended and the next one began.
         var next = leaders.TakeWhile(line => line.ParentTimeline != timeline).Count();
         if (next == 0 || (next == leaders.Length && timeline != newest))
         {
@@ -70,23 +75,26 @@ internal static class SharedTimeline
             return false;
         }
 
-        var first = began.Value % PageSize == 0 ? LongestPageHeader + RecordHeader : FirstRecord; // no further: there may be no second record yet
-        var atStart = await IsAlikeAsync(dataDirectory, leader, timeline, began, first).ConfigureAwait(false);
+        // Compare only the first record, because a second one may not exist yet.
+        var first = began.Value % PageSize == 0 ? LongestPageHeader + RecordHeader : FirstRecord;
+        var atStart = await IsAlikeAsync(dataDirectory, leader, timeline, began, first);
         var end = next < leaders.Length ? Lsn.Min(localEnd, leaders[next].SwitchPoint) : localEnd;
         if (atStart == false || !end.IsKnown || end <= began)
         {
             return atStart;
         }
 
-        // Compare it even if the beginning is the same: somebody may have written to the copy since.
+        // Compare the end even if the start is equal: a copy of the server may have accepted writes since.
         var length = (int)Math.Min(PageSize, ((end.Value - 1) % SmallestFile) + 1);
         return length >= Enough
             ? await IsAlikeAsync(dataDirectory, leader, timeline, new(end.Value - (ulong)length), length)
-                .ConfigureAwait(false)
             : null;
     }
 
-    /// <summary>Also false when the leader has not written that far. Null when one of the two has removed a part of it.</summary>
+    /// <summary>
+    /// Compares a range of WAL. Returns false also if the leader has not written that far, and null if either server
+    /// has removed part of the range.
+    /// </summary>
     private static async Task<bool?> IsAlikeAsync(
         string dataDirectory,
         SqlSession leader,
@@ -96,15 +104,13 @@ internal static class SharedTimeline
     )
     {
         var row = (
-            await leader
-                .QueryAsync(
-                    PostgresQueries.ReadWal,
-                    new Lsn(from.Value + 1).ToString(),
-                    length.ToString(CultureInfo.InvariantCulture),
-                    new Lsn(from.Value + (ulong)length).ToString(),
-                    timeline.Value.ToString("X8", CultureInfo.InvariantCulture)
-                )
-                .ConfigureAwait(false)
+            await leader.QueryAsync(
+                PostgresQueries.ReadWal,
+                new Lsn(from.Value + 1).ToString(),
+                length.ToString(CultureInfo.InvariantCulture),
+                new Lsn(from.Value + (ulong)length).ToString(),
+                timeline.Value.ToString("X8", CultureInfo.InvariantCulture)
+            )
         )[0];
         if (row is not [string file, int offset, byte[] theirs, true] || theirs.Length < length)
         {
@@ -129,7 +135,7 @@ internal static class SharedTimeline
             return ours.AsSpan().SequenceEqual(theirs);
         }
 
-        // Padding proves nothing. The page with the switch record does, and it is sent whole.
+        // Padding proves nothing, so go back to the page with the switch record, which is always sent in full.
         for (
             var back = PageSize;
             back <= offset && RandomAccess.Read(handle, ours, offset - back) == length;
@@ -139,7 +145,7 @@ internal static class SharedTimeline
             var earlier = new Lsn(from.Value - (ulong)back);
             if (!IsPadding(ours, earlier))
             {
-                return await IsAlikeAsync(dataDirectory, leader, timeline, earlier, length).ConfigureAwait(false);
+                return await IsAlikeAsync(dataDirectory, leader, timeline, earlier, length);
             }
         }
 
@@ -147,8 +153,8 @@ internal static class SharedTimeline
     }
 
     /// <summary>
-    /// After a switch to the next file, the rest of a file counts as replayed, whether it has arrived or not. Old WAL may lie there. A page that is in use
-    /// has its own position in its header.
+    /// Whether the page is unused space after a segment switch. That space counts as replayed even if it was never
+    /// received, and may contain old WAL. A used page has its own LSN in its header.
     /// </summary>
     private static bool IsPadding(byte[] page, Lsn at) =>
         page.Length == PageSize

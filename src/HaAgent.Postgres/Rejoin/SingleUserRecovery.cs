@@ -4,19 +4,18 @@ using HaAgent.Postgres.Control;
 namespace HaAgent.Postgres.Rejoin;
 
 /// <summary>
-/// Brings a crashed data directory to a clean state with a stand-alone backend, so that pg_rewind can read where it
-/// ends.
+/// Runs crash recovery in a single-user backend, so that pg_rewind finds a cleanly shut down data directory.
 /// </summary>
 /// <remarks>
-/// A stand-alone backend refuses standby mode, so the signal files are removed; the next start writes them again. The archive command is
-/// replaced by one that always fails, so that no WAL is removed that the rewind needs. The old archive status would prevent that, so it is
-/// removed.
+/// Single-user mode does not support standby mode, so the signal files are removed. The next start recreates them.
+/// <c>archive_command</c> is replaced by a command that always fails, so that no WAL needed by the rewind is recycled.
+/// Existing archive status files would defeat that, so they are removed too.
 /// </remarks>
 internal sealed class SingleUserRecovery(ServerContext context)
 {
     private static readonly TimeSpan Within = TimeSpan.FromHours(12);
 
-    /// <returns>What failed; null when the data directory was recovered.</returns>
+    /// <returns>An error message, or null if the data directory was recovered.</returns>
     public async Task<string?> RunAsync(CancellationToken stop)
     {
         var status = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
@@ -33,8 +32,8 @@ internal sealed class SingleUserRecovery(ServerContext context)
             arguments.AddRange(["-c", $"{name}={value}"]);
         }
 
-        // If a name occurs twice, the last one is used. In a directory that was copied by hand, the last start was that of the original.
-        // Debian's pg_ctlcluster names the configuration file in another form (-c), which is not read back.
+        // The following options override those of the last start, which may refer to the original of a manually copied
+        // directory. Also, Debian's pg_ctlcluster passes the configuration file with -c, which is not parsed above.
         var configurationFile = context.Files.ConfPath(context.Configuration);
         if (File.Exists(configurationFile))
         {
@@ -60,7 +59,7 @@ internal sealed class SingleUserRecovery(ServerContext context)
         {
             Environment = context.EnvironmentForServer(),
         };
-        var result = await context.Runner.RunAsync(command, Within, stop).ConfigureAwait(false);
+        var result = await context.Runner.RunAsync(command, Within, stop);
         return result.Succeeded ? null : result.Complaint;
     }
 

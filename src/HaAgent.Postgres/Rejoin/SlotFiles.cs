@@ -2,24 +2,30 @@ using HaAgent.Postgres.Config;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Replication slots as PostgreSQL keeps them: one file in a folder of its own each. No server may run.</summary>
+/// <summary>
+/// Writes and removes replication slots in <c>pg_replslot</c>, where each slot is a directory with one state file. The
+/// server must be stopped.
+/// </summary>
 /// <remarks>
-/// PostgreSQL reads the files when it starts, and removes folders that end with <c>.tmp</c>: so nothing is left of a change that was broken off. A file has a
-/// checksum, and is of the same form on all servers of one major version.
+/// At startup, PostgreSQL reads the slots and removes directories that end in <c>.tmp</c>, so an interrupted change
+/// leaves nothing behind. The state file has a checksum, and its format is the same within a major version.
 /// </remarks>
 internal sealed class SlotFiles(string dataDirectory)
 {
     private const string Unfinished = ".tmp";
     private const string State = "state";
 
-    /// <summary>Behind magic number, checksum, version, length and the name (64 bytes) comes the database, which a physical slot has not.</summary>
-    /// <remarks><c>ReplicationSlotOnDisk</c> in PostgreSQL's <c>slot.c</c>.</remarks>
+    /// <summary>
+    /// The database OID follows the magic number, checksum, version, length and the 64-byte name. It is zero for a
+    /// physical slot.
+    /// </summary>
+    /// <remarks>See <c>ReplicationSlotOnDisk</c> in PostgreSQL's <c>slot.c</c>.</remarks>
     private const int PlaceOfDatabase = 16 + 64;
 
     private readonly string _folder = Path.Combine(dataDirectory, "pg_replslot");
 
-    /// <summary>Puts a slot in place of what has its name.</summary>
-    /// <exception cref="IOException">It could not be written.</exception>
+    /// <summary>Creates the slot, replacing any slot of the same name.</summary>
+    /// <exception cref="IOException">The slot could not be written.</exception>
     public void Put(string name, byte[] content)
     {
         var folder = Path.Combine(_folder, name);
@@ -54,8 +60,8 @@ internal sealed class SlotFiles(string dataDirectory)
         UnixFile.SynchronizeDirectory(_folder);
     }
 
-    /// <summary>After a rewind: their positions may be of the history that this server has left.</summary>
-    /// <exception cref="IOException">One could not be removed.</exception>
+    /// <summary>Removes all logical slots. After a rewind, their LSNs may refer to the discarded history.</summary>
+    /// <exception cref="IOException">A slot could not be removed.</exception>
     public void RemoveLogical()
     {
         foreach (var folder in Directory.Exists(_folder) ? Directory.GetDirectories(_folder) : [])
@@ -72,7 +78,9 @@ internal sealed class SlotFiles(string dataDirectory)
         }
     }
 
-    /// <summary>PostgreSQL would not start with a folder that is half empty: so it gets another name first.</summary>
+    /// <summary>
+    /// Renames the directory before deleting it, because PostgreSQL would not start with a partly deleted slot.
+    /// </summary>
     private static void Remove(string folder)
     {
         if (Directory.Exists(folder))
@@ -84,11 +92,11 @@ internal sealed class SlotFiles(string dataDirectory)
         }
     }
 
-    private static void DeleteIfThere(string folder)
+    private static void DeleteIfThere(string path)
     {
-        if (Directory.Exists(folder))
+        if (Directory.Exists(path))
         {
-            Directory.Delete(folder, recursive: true);
+            Directory.Delete(path, recursive: true);
         }
     }
 }

@@ -30,19 +30,19 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
 
     private readonly ServerProcess _server = context.Postmaster.Process;
 
-    /// <summary>What is known so far. It stays valid when <see cref="FetchAsync"/> throws.</summary>
+    /// <summary>The result so far. It remains valid if <see cref="FetchAsync"/> throws.</summary>
     public SlotWalState State { get; private set; }
 
     /// <summary>Finds the missing segments, oldest first.</summary>
     /// <returns>Their names, and why they cannot be fetched; <c>Problem</c> is null if they can.</returns>
     public async Task<(List<string> Segments, string? Problem)> FindGapAsync()
     {
-        var layout = (await primary.QueryAsync(PostgresQueries.WalLayout).ConfigureAwait(false))[0];
+        var layout = (await primary.QueryAsync(PostgresQueries.WalLayout))[0];
         var timeline = new Timeline(
             uint.Parse((string)layout[0]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
         );
         var segmentBytes = (long)layout[1]!;
-        var history = await ReadHistoryAsync(timeline).ConfigureAwait(false);
+        var history = await ReadHistoryAsync(timeline);
         var missing = SegmentNames(restart, replayed, (ulong)segmentBytes, timeline, history)
             .Where(name => !File.Exists(LocalPath(WalFolder, name)))
             .ToList();
@@ -52,7 +52,7 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
         }
 
         State = SlotWalState.Fetching;
-        if (missing.Except(await ListAsync(WalFolder).ConfigureAwait(false)).FirstOrDefault() is { } removed)
+        if (missing.Except(await ListAsync(WalFolder)).FirstOrDefault() is { } removed)
         {
             State = SlotWalState.Unavailable;
             return (missing, $"it needs the WAL segment {removed}, which the primary does not have either");
@@ -68,13 +68,13 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
     public async Task<string?> FetchAsync(string slot, TimeSpan budget)
     {
         var deadline = context.Now + budget;
-        var (segments, problem) = await FindGapAsync().ConfigureAwait(false);
+        var (segments, problem) = await FindGapAsync();
         if (problem is not null)
         {
             return problem;
         }
 
-        await FetchDecodingStateAsync().ConfigureAwait(false);
+        await FetchDecodingStateAsync();
         if (segments.Count > 0)
         {
             PgLog.FetchingSlotWal(context.Log, slot, segments.Count, segments[0]);
@@ -88,7 +88,7 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
             }
 
             MarkArchived(segment);
-            await DownloadAsync(WalFolder, segment).ConfigureAwait(false);
+            await DownloadAsync(WalFolder, segment);
         }
 
         State = SlotWalState.Complete;
@@ -96,11 +96,12 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
     }
 
     /// <summary>
-    /// The segments from that of <paramref name="from"/> up to, not including, that of <paramref name="to"/>.
+    /// Returns the names of the segments from the one that contains <paramref name="from"/> up to, but excluding, the
+    /// one that contains <paramref name="to"/>.
     /// </summary>
     /// <remarks>
-    /// Decoding reads a segment from the timeline of its last byte: <c>XLogReadDetermineTimeline</c> in PostgreSQL's
-    /// <c>xlogutils.c</c>.
+    /// Decoding reads a segment from the timeline of its last byte. See <c>XLogReadDetermineTimeline</c> in
+    /// PostgreSQL's <c>xlogutils.c</c>.
     /// </remarks>
     private static IEnumerable<string> SegmentNames(
         Lsn from,
@@ -127,13 +128,13 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
     {
         foreach (var folder in (string[])[SnapshotFolder, MappingFolder])
         {
-            foreach (var name in await ListAsync(folder).ConfigureAwait(false))
+            foreach (var name in await ListAsync(folder))
             {
                 var lsn = LsnOf(name);
                 var isNeeded = folder == SnapshotFolder ? lsn == restart : lsn >= restart && lsn <= replayed;
                 if (isNeeded && !File.Exists(LocalPath(folder, name)))
                 {
-                    await DownloadAsync(folder, name).ConfigureAwait(false);
+                    await DownloadAsync(folder, name);
                 }
             }
         }
@@ -152,12 +153,12 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
         try
         {
             var file = new FileStream(temporary, options);
-            await using (file.ConfigureAwait(false))
+            await using (file)
             {
                 // The last, empty read proves that the primary has not recycled the file meanwhile.
-                while (await ReadChunkAsync($"{folder}/{name}", file.Position).ConfigureAwait(false) is [_, ..] chunk)
+                while (await ReadChunkAsync($"{folder}/{name}", file.Position) is [_, ..] chunk)
                 {
-                    await file.WriteAsync(chunk).ConfigureAwait(false);
+                    await file.WriteAsync(chunk);
                 }
 
                 file.Flush(flushToDisk: true);
@@ -173,7 +174,9 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
         }
     }
 
-    /// <summary>Archiving is the primary's job. Many an <c>archive_command</c> fails forever on a duplicate.</summary>
+    /// <summary>
+    /// Prevents the replica from archiving the segment again. Many archive commands fail permanently on a duplicate.
+    /// </summary>
     private void MarkArchived(string segment)
     {
         ThrowIfServerStopped();
@@ -197,7 +200,7 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
         var freeBytes = new DriveInfo(UnixFile.Canonical(folder) ?? folder).AvailableFreeSpace;
         return neededBytes <= freeBytes / 2
             ? null
-            : "the WAL that it needs would take more than half of the free space in pg_wal: make room";
+            : "the WAL that it needs would take more than half of the free space in pg_wal: free some disk space";
     }
 
     private async Task<ImmutableArray<HistoryLine>> ReadHistoryAsync(Timeline timeline)
@@ -208,27 +211,23 @@ internal sealed partial class SlotWal(ServerContext context, SqlSession primary,
         }
 
         var path = $"{WalFolder}/{TimelineHistory.FileName(timeline)}";
-        var content = await ReadChunkAsync(path, 0).ConfigureAwait(false);
+        var content = await ReadChunkAsync(path, 0);
         return TimelineHistory.Parse(Encoding.UTF8.GetString(content));
     }
 
     private async Task<byte[]> ReadChunkAsync(string path, long offset)
     {
-        var rows = await primary
-            .QueryAsync(
-                PostgresQueries.ReadFileChunk,
-                path,
-                offset.ToString(CultureInfo.InvariantCulture),
-                ChunkBytes.ToString(CultureInfo.InvariantCulture)
-            )
-            .ConfigureAwait(false);
+        var rows = await primary.QueryAsync(
+            PostgresQueries.ReadFileChunk,
+            path,
+            offset.ToString(CultureInfo.InvariantCulture),
+            ChunkBytes.ToString(CultureInfo.InvariantCulture)
+        );
         return (byte[])rows[0][0]!; // a missing file is an error
     }
 
     private async Task<IEnumerable<string>> ListAsync(string folder) =>
-        (await primary.QueryAsync(PostgresQueries.ListFolder, folder).ConfigureAwait(false)).Select(row =>
-            (string)row[0]!
-        );
+        (await primary.QueryAsync(PostgresQueries.ListFolder, folder)).Select(row => (string)row[0]!);
 
     private string LocalPath(string folder, string name) => Path.Combine(context.DataDirectory, folder, name);
 

@@ -4,17 +4,24 @@ using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>Gives the superuser of a restored cluster the configured password. The backup has that of its own time.</summary>
+/// <summary>
+/// Sets the configured superuser password in a restored cluster, which still has the password from the time of the
+/// backup.
+/// </summary>
 /// <remarks>
-/// A stand-alone backend asks nobody for a password and lets no client in. So <c>pg_hba.conf</c> needs not be opened for a moment, as Patroni does.
-/// A server that was copied without a recovery of its own replays its WAL here.
+/// A single-user backend needs no password and accepts no clients, so <c>pg_hba.conf</c> does not have to be opened
+/// temporarily, as Patroni does. The backend also performs crash recovery for a backup that needed no archive recovery.
 /// </remarks>
 internal static class SuperuserPassword
 {
     private static readonly TimeSpan Within = TimeSpan.FromHours(12);
 
-    /// <param name="hasReplayed">Its WAL was replayed already. Else that is done here, also where no password is configured: the first start has little time for it.</param>
-    /// <returns>What failed; null when done.</returns>
+    /// <summary>Sets the password.</summary>
+    /// <param name="hasReplayed">
+    /// Whether WAL has already been replayed. If not, the backend runs even without a configured password, because
+    /// replay could exceed the timeout of the first start.
+    /// </param>
+    /// <returns>An error message, or null on success.</returns>
     public static async Task<string?> SetAsync(
         ServerContext context,
         FilePlan plan,
@@ -29,7 +36,7 @@ internal static class SuperuserPassword
             return null;
         }
 
-        // The statement holds the password, so nothing may log it.
+        // The statement contains the password, so disable all statement logging.
         List<string> arguments = ["--single", "-j", "-D", context.DataDirectory];
         foreach (
             var setting in (string[])
@@ -56,10 +63,10 @@ internal static class SuperuserPassword
             Environment = context.EnvironmentForServer(),
             Input = hasPassword ? PostgresQueries.EnsureRole(user, "SUPERUSER LOGIN") + ";\n\n" : "",
         };
-        var result = await context.Runner.RunAsync(command, Within, stop).ConfigureAwait(false);
-        await context.Postmaster.Exited.ConfigureAwait(false);
+        var result = await context.Runner.RunAsync(command, Within, stop);
+        await context.Postmaster.Exited;
         return result.Succeeded && !result.Error.Contains("ERROR:", StringComparison.Ordinal)
             ? null
-            : $"the restored server could not replay its WAL, or could not give the superuser '{user.Username}' its password: {result.Complaint}";
+            : $"the restored server could not replay its WAL, or could not set the password of the superuser '{user.Username}': {result.Complaint}";
     }
 }

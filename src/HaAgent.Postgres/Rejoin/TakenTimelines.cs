@@ -5,25 +5,30 @@ using HaAgent.Postgres.Config;
 namespace HaAgent.Postgres.Rejoin;
 
 /// <summary>
-/// History files without a history. PostgreSQL gives a promoted server the first number that has no history file. So each of these files keeps
-/// it from using a number that another server has used.
+/// Writes empty timeline history files, so that a promotion does not reuse a timeline ID that another server has used.
+/// PostgreSQL chooses the first ID that has no history file.
 /// </summary>
 /// <remarks>
-/// A running standby ignores such a file: "new timeline 2 is not a child of database system timeline 1". But a standby that starts would take it
-/// for the newest timeline and never finish its start. So the files are removed before a start, unless a real, newer history follows them. Then
-/// they must stay, because replicas that follow through the gap ask this server for each file.
+/// A running standby ignores a placeholder ("new timeline 2 is not a child of database system timeline 1"), but a
+/// starting standby would treat it as the latest timeline and never finish starting. Placeholders are therefore removed
+/// before a start, unless a real history file follows them. In that case they must stay, because replicas that follow
+/// across the gap request each file from this server.
 /// </remarks>
 internal static class TakenTimelines
 {
-    /// <summary>More numbers than this are not skipped. The key in the store must then be damaged, and that must not stop a promotion.</summary>
+    /// <summary>
+    /// The maximum number of IDs to skip. A larger gap indicates a corrupt DCS key, which must not prevent a promotion.
+    /// </summary>
     public const uint Most = 1000;
 
     private const string Mark = "# haagent: ";
 
-    /// <summary>Makes <paramref name="next"/> the number that PostgreSQL takes, unless it knows of a newer timeline itself.</summary>
-    /// <param name="current">Of the control file: no number up to it is touched.</param>
-    /// <param name="next">At most <see cref="Most"/> above it.</param>
-    /// <returns>How many numbers are skipped.</returns>
+    /// <summary>
+    /// Makes PostgreSQL choose <paramref name="next"/> at the promotion, unless it already knows a newer timeline.
+    /// </summary>
+    /// <param name="current">The timeline in the control file. Only higher IDs get a placeholder.</param>
+    /// <param name="next">At most <see cref="Most"/> above <paramref name="current"/>.</param>
+    /// <returns>The number of placeholders written.</returns>
     /// <exception cref="IOException">A file could not be written.</exception>
     public static int PassOver(string dataDirectory, Timeline current, Timeline next)
     {
@@ -48,7 +53,7 @@ internal static class TakenTimelines
         return passed;
     }
 
-    /// <summary>Removes the files that no promotion has needed.</summary>
+    /// <summary>Removes the placeholders that no real history file follows.</summary>
     /// <exception cref="IOException">A file could not be read or removed.</exception>
     public static void RemoveUnused(string dataDirectory)
     {
@@ -58,7 +63,7 @@ internal static class TakenTimelines
             return;
         }
 
-        // The names are hexadecimal numbers of one length: their order is that of the timelines.
+        // The names are fixed-width hexadecimal numbers, so they sort in timeline order.
         foreach (var path in Directory.GetFiles(folder, "*.history").OrderDescending(StringComparer.Ordinal))
         {
             if (!IsOurs(path))

@@ -8,14 +8,15 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Postgres.Rejoin;
 
 /// <summary>
-/// Timeline history files: <c>parent TAB switch point TAB reason</c> (PostgreSQL documentation, "Timelines").
+/// Reads timeline history files, whose lines have the form <c>parent TAB switch point TAB reason</c>. See "Timelines"
+/// in the PostgreSQL manual.
 /// </summary>
 internal static class TimelineHistory
 {
     public static string FileName(Timeline timeline) =>
         string.Create(CultureInfo.InvariantCulture, $"{timeline.Value:X8}.history");
 
-    /// <summary>Comments, empty lines and lines that are none are left out.</summary>
+    /// <summary>Parses a history file, skipping comments, blank lines and malformed lines.</summary>
     public static ImmutableArray<HistoryLine> Parse(string content)
     {
         var lines = ImmutableArray.CreateBuilder<HistoryLine>();
@@ -24,29 +25,28 @@ internal static class TimelineHistory
             var fields = line.Split('\t', 3, StringSplitOptions.TrimEntries);
             if (
                 fields.Length >= 2
-                && uint.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var parent)
-                && parent is > 0 and < Timeline.Limit
-                && Lsn.TryParse(fields[1], out var switchPoint)
-                && switchPoint.Value is > 0 and <= long.MaxValue
+                && TryParseTimeline(fields[0], out var parent)
+                && TryParseSwitchPoint(fields[1], out var switchPoint)
             )
             {
-                // The line is published in /history. The reason can name a restore point, which is any text.
+                // The line is published by GET /history, and the reason may contain the arbitrary name of a restore
+                // point.
                 var reason = fields.Length > 2 ? PrintableText.Escape(fields[2]) : "";
-                lines.Add(new(new(parent), switchPoint, reason, null, null));
+                lines.Add(new HistoryLine(new Timeline(parent), switchPoint, reason, null, null));
             }
         }
 
         return lines.ToImmutable();
     }
 
-    /// <summary>Null when there is none, or it cannot be read.</summary>
+    /// <summary>Returns null if the file is missing or unreadable.</summary>
     public static HistoryFile? ReadFile(string dataDirectory, Timeline timeline)
     {
         var path = Path.Combine(dataDirectory, "pg_wal", FileName(timeline));
         try
         {
             return File.Exists(path)
-                ? new(Parse(File.ReadAllText(path)), new DateTimeOffset(File.GetLastWriteTimeUtc(path)))
+                ? new HistoryFile(Parse(File.ReadAllText(path)), new DateTimeOffset(File.GetLastWriteTimeUtc(path)))
                 : null;
         }
         catch (IOException)
@@ -58,4 +58,10 @@ internal static class TimelineHistory
             return null;
         }
     }
+
+    private static bool TryParseTimeline(string text, out uint id) =>
+        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out id) && id is > 0 and < Timeline.Limit;
+
+    private static bool TryParseSwitchPoint(string text, out Lsn lsn) =>
+        Lsn.TryParse(text, out lsn) && lsn.Value is > 0 and <= long.MaxValue;
 }

@@ -4,29 +4,24 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Rejoin;
 
-/// <summary>
-/// WAL files before and after a rewind: archives those that are ready, and fetches missing ones from the archive.
-/// </summary>
-/// <remarks>
-/// <c>archive_command</c> and <c>restore_command</c> are shell commands by PostgreSQL's own definition: a shell runs
-/// them, with the placeholders replaced as the server would.
-/// </remarks>
+/// <summary>Runs <c>archive_command</c> and <c>restore_command</c> for a rewind, while the server is stopped.</summary>
+/// <remarks>As in PostgreSQL, the commands are run by a shell after their placeholders have been replaced.</remarks>
 internal sealed partial class WalRescue(ServerContext context)
 {
+    /// <summary>The value for <c>%r</c>, chosen so that a command that cleans up the archive removes nothing.</summary>
     private const string NeverNeeded = "000000010000000000000001";
     private static readonly TimeSpan PerFile = TimeSpan.FromMinutes(10);
 
-    /// <summary>A rewind removes WAL of the old timeline, and perhaps nobody else has it.</summary>
+    /// <summary>
+    /// Archives the segments that are ready. A rewind removes WAL of the old timeline, which may exist nowhere else.
+    /// </summary>
     public async Task ArchiveReadyAsync(CancellationToken stop)
     {
         var parameters = context.Configuration.Parameters(isPrimary: true);
         var status = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
-        if (
-            parameters.GetValueOrDefault("archive_mode") is not ("on" or "always")
-            || !parameters.TryGetValue("archive_command", out var template)
-            || template.Length == 0
-            || !Directory.Exists(status)
-        )
+        var isArchiving = parameters.GetValueOrDefault("archive_mode") is "on" or "always";
+        var template = parameters.GetValueOrDefault("archive_command", "");
+        if (!isArchiving || template.Length == 0 || !Directory.Exists(status))
         {
             return;
         }
@@ -34,7 +29,7 @@ internal sealed partial class WalRescue(ServerContext context)
         foreach (var ready in Directory.EnumerateFiles(status, "*.ready").Order(StringComparer.Ordinal))
         {
             var name = Path.GetFileNameWithoutExtension(ready);
-            var result = await ShellAsync(Expand(template, name, "pg_wal/" + name), stop).ConfigureAwait(false);
+            var result = await ShellAsync(Expand(template, name, "pg_wal/" + name), stop);
             if (!result.Succeeded)
             {
                 PgLog.StepFailed(context.Log, $"archiving {name} before the rewind", result.Complaint);
@@ -52,11 +47,13 @@ internal sealed partial class WalRescue(ServerContext context)
             return false;
         }
 
-        var result = await ShellAsync(Expand(template, file, "pg_wal/" + file), stop).ConfigureAwait(false);
+        var result = await ShellAsync(Expand(template, file, "pg_wal/" + file), stop);
         return result.Succeeded && File.Exists(Path.Combine(context.DataDirectory, "pg_wal", file));
     }
 
-    /// <summary>The WAL file that pg_rewind did not find; null when it failed for another reason.</summary>
+    /// <summary>
+    /// Returns the WAL segment that pg_rewind could not find, or null if it failed for another reason.
+    /// </summary>
     internal static string? MissingFile(string complaint) =>
         Missing().Match(complaint) is { Success: true } match ? match.Groups["file"].Value : null;
 
@@ -85,7 +82,7 @@ internal sealed partial class WalRescue(ServerContext context)
         return text.ToString();
     }
 
-    /// <summary>The commands' paths are relative to the data directory.</summary>
+    /// <summary>Runs a command in the data directory, to which <c>%p</c> is relative.</summary>
     private Task<ProcessResult> ShellAsync(string command, CancellationToken stop) =>
         context.Runner.RunAsync(
             new Command("/bin/sh", ["-c", command]) { WorkingDirectory = context.DataDirectory, PlainLocale = false },

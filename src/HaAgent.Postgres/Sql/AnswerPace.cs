@@ -2,10 +2,10 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Postgres.Sql;
 
-/// <summary>Limits how often the server is asked for its position during an election: 8 times in 20 ms.</summary>
+/// <summary>Limits on-demand probes of the server, as used during an election, to 8 per 20 ms.</summary>
 /// <remarks>
-/// These 8 may follow each other at once. So a few callers, as in an election, do not wait, and with many callers it is 20 ms at most. A pause
-/// of 1 ms before each one would not work: timers cut off fractions and count in the kernel's ticks, so it would be 0 ms or 4 ms.
+/// The 8 probes may run back to back, so a few callers never wait and many callers wait at most 20 ms. A fixed delay of
+/// 1 ms would not work, because timers round to kernel ticks and would wait either 0 or 4 ms.
 /// </remarks>
 internal sealed class AnswerPace
 {

@@ -4,9 +4,10 @@ using Npgsql;
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>
-/// Logs that the local server refuses the agent's login: at once, then once a minute while it lasts, because each look gets the same answer.
+/// Logs that the local server rejects the agent's login. Every probe fails in the same way, so the message is repeated
+/// at most once a minute.
 /// </summary>
-/// <param name="say">Whom it refuses what, to the log; given what the server says.</param>
+/// <param name="say">Writes the log message, given the server's error text.</param>
 internal sealed class LoginComplaint(Action<string> say, TimeProvider clock)
 {
     /// <summary>PostgreSQL documentation, "Error Codes": class 28, Invalid Authorization Specification.</summary>
@@ -35,7 +36,7 @@ internal sealed class LoginComplaint(Action<string> say, TimeProvider clock)
         say(SqlErrors.Describe(e));
     }
 
-    /// <summary>Log the next refusal at once again.</summary>
+    /// <summary>Resets the rate limit, so that the next failure is logged immediately.</summary>
     public void LetIn()
     {
         lock (_gate)

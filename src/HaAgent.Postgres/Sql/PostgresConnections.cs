@@ -5,19 +5,24 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
 
-/// <summary>Where the local server listens, for the agent itself.</summary>
+/// <summary>
+/// The address through which the agent connects to the local server. The host may be a socket directory.
+/// </summary>
 internal sealed record LocalEndpoint(string Host, int Port);
 
-/// <summary>Opens connections: one by one, never pooled, each with its own deadline.</summary>
+/// <summary>
+/// Creates Npgsql data sources for the local server and for other members. Connections are never pooled.
+/// </summary>
 internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> configuration)
 {
     private const int ConnectSeconds = 3;
 
-    /// <summary>As the superuser to the local server.</summary>
-    /// <param name="running">Where the running server itself says that it listens. This is right even when the setting has changed since.
-    /// since.</param>
-    /// <param name="statementTimeoutMs">0: none.</param>
-    /// <param name="database">Null: the configured one.</param>
+    /// <summary>Creates a data source that connects to the local server as the superuser.</summary>
+    /// <param name="running">
+    /// The PID file. Its address is correct even if the configuration has changed since the start.
+    /// </param>
+    /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
+    /// <param name="database">The database, or null for the configured one.</param>
     public NpgsqlDataSource Local(
         Control.PostmasterPidFile? running,
         string applicationName,
@@ -35,17 +40,19 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         );
         if (running?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
         {
-            // The probe's connection is idle between ticks. Without answers, not even a corrected value is applied.
+            // The probe's connection is idle between polls. If it timed out, the agent could not even apply a corrected
+            // value.
             builder.Options += " -c idle_session_timeout=0";
         }
 
         return Build(builder, current.Local.Superuser);
     }
 
-    /// <summary>
-    /// For a physical replication connection to the local server: a connection string, as that is all Npgsql takes.
-    /// </summary>
-    /// <remarks>So it cannot check revoked certificates. It only asks the server on its own host for a number.</remarks>
+    /// <summary>Returns the connection string for a physical replication connection to the local server.</summary>
+    /// <remarks>
+    /// Npgsql accepts no data source for replication connections, so certificate revocation cannot be checked. The
+    /// connection only reads the timeline ID from the local host.
+    /// </remarks>
     public string LocalReplication(Control.PostmasterPidFile? running)
     {
         var endpoint = LocalAddress(running, configuration().UseUnixSocketForReplication);
@@ -63,7 +70,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         return builder.ConnectionString;
     }
 
-    /// <summary>To a server that no configuration describes yet.</summary>
+    /// <summary>Creates a data source for a server that has no agent configuration yet.</summary>
     public static NpgsqlDataSource To(string host, int port, UserCredentials user, string database)
     {
         var builder = Base(host, port, user, database);
@@ -71,7 +78,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         return Build(builder, user);
     }
 
-    /// <summary>To another server, with the credentials that a rewind uses.</summary>
+    /// <summary>Creates a data source for another server, with the credentials of the rewind user.</summary>
     public NpgsqlDataSource ForRewind(UpstreamAddress leader)
     {
         var current = configuration();
@@ -81,40 +88,54 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     }
 
     /// <summary>
-    /// A socket where configured and there, else TCP. <c>localhost</c> when all addresses or the loopback are listened
-    /// on.
+    /// Returns a Unix socket if one is requested and available, otherwise a TCP address. Prefers <c>localhost</c> if
+    /// the server listens on the loopback address.
     /// </summary>
     internal LocalEndpoint LocalAddress(Control.PostmasterPidFile? running, bool useSocket)
     {
         var port = running is { Port: > 0 } ? running.Port : configuration().Local.Port;
         var parameters = configuration().Parameters(isPrimary: true);
-        if (useSocket)
+        if (useSocket && FindSocketDirectory(running, parameters) is { } socket)
         {
-            var socket =
-                running is { SocketDirectory: ['/', ..] } ? running.SocketDirectory
-                : running is { Status: Control.PostmasterStatus.Ready or Control.PostmasterStatus.Standby } ? null // it has none
-                : parameters.TryGetValue("unix_socket_directories", out var configured) ? FirstDirectory(configured)
-                : Directory.Exists("/var/run/postgresql") ? "/var/run/postgresql" // as Debian and Red Hat build libpq
-                : "/tmp";
-            if (socket is not null)
-            {
-                return new(socket, port);
-            }
+            return new LocalEndpoint(socket, port);
         }
 
         var hosts = configuration().Local.ListenAddresses.Split(',');
-        var local = hosts.Any(host => host is "*" or "localhost" or "0.0.0.0" or "127.0.0.1");
-        return new(
-            local ? "localhost"
-                : hosts[0] == "::" ? "::1"
-                : hosts[0],
-            port
-        );
+        if (hosts.Any(host => host is "*" or "localhost" or "0.0.0.0" or "127.0.0.1"))
+        {
+            return new LocalEndpoint("localhost", port);
+        }
+
+        return new LocalEndpoint(hosts[0] == "::" ? "::1" : hosts[0], port);
     }
 
     /// <summary>The first absolute path of the list in <c>unix_socket_directories</c>.</summary>
     internal static string? FirstDirectory(string directories) =>
         SocketDirectories.Split(directories).Find(item => item.StartsWith('/'));
+
+    private static string? FindSocketDirectory(
+        Control.PostmasterPidFile? running,
+        IReadOnlyDictionary<string, string> parameters
+    )
+    {
+        if (running is { SocketDirectory: ['/', ..] })
+        {
+            return running.SocketDirectory;
+        }
+
+        if (running is { Status: Control.PostmasterStatus.Ready or Control.PostmasterStatus.Standby })
+        {
+            return null; // The server has started without a usable socket.
+        }
+
+        if (parameters.TryGetValue("unix_socket_directories", out var configured))
+        {
+            return FirstDirectory(configured);
+        }
+
+        // Debian and Red Hat build libpq with this default.
+        return Directory.Exists("/var/run/postgresql") ? "/var/run/postgresql" : "/tmp";
+    }
 
     private static NpgsqlDataSource Build(NpgsqlConnectionStringBuilder settings, UserCredentials user)
     {
@@ -129,12 +150,12 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
                 if (verification is not null)
                 {
                     options.RemoteCertificateValidationCallback = (_, shown, sent, _) =>
-                        verification.Accepts(settings.Host!, shown, sent); // Base sets it
+                        verification.Accepts(settings.Host!, shown, sent);
                 }
             });
         }
 
-        // base types only: no catalogue scan per connection
+        // Only built-in types are used, so skip the catalog query on each connection.
         builder.ConfigureTypeLoading(loading => loading.EnableTypeLoading(false));
         return builder.Build();
     }
@@ -153,7 +174,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
             Timeout = ConnectSeconds,
             CommandTimeout = 0, // every command has a deadline of its own
             CancellationTimeout = -1, // a hung server would not answer a cancel request either
-            SslMode = host.StartsWith('/') ? SslMode.Disable : Mode(user), // no server speaks TLS on a socket; libpq does not ask for it either
+            // Like libpq, never use TLS on a Unix socket.
+            SslMode = host.StartsWith('/') ? SslMode.Disable : Mode(user),
         };
         if (user.Password is { } password)
         {
@@ -189,7 +211,10 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         return builder;
     }
 
-    /// <summary><see cref="ServerVerification"/> checks the server's certificate, not Npgsql.</summary>
+    /// <summary>
+    /// Maps <c>sslmode</c> to Npgsql. The verifying modes map to <c>Require</c>, because
+    /// <see cref="ServerVerification"/> checks the certificate.
+    /// </summary>
     private static SslMode Mode(UserCredentials user) =>
         user.Connection.GetValueOrDefault("sslmode") switch
         {

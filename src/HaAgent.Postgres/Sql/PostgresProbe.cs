@@ -6,10 +6,11 @@ using Npgsql;
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>
-/// The dated probe query on a connection of its own, kept open. One question at a time; the caller sees to that.
+/// Runs the probe query on a dedicated, persistent connection. The caller must not run two probes concurrently.
 /// </summary>
 /// <remarks>
-/// Whatever the server does, the answer comes by the deadline. A connection that is late is abandoned, and nobody waits for it.
+/// A probe returns by its deadline even if the server hangs. A connection that misses the deadline is abandoned and
+/// closed in the background.
 /// </remarks>
 internal sealed class PostgresProbe(
     PostgresConnections connections,
@@ -18,7 +19,7 @@ internal sealed class PostgresProbe(
     TimeProvider clock
 ) : IAsyncDisposable
 {
-    // tools and pg_stat_activity filters know it by this name
+    // Existing tools and pg_stat_activity filters recognize the connection by Patroni's name.
     private const string ApplicationName = "Patroni heartbeat";
     private const int StatementTimeoutMs = 2000;
     private const string CannotConnectNow = "57P03";
@@ -26,9 +27,10 @@ internal sealed class PostgresProbe(
 
     private Session? _session;
 
-    /// <param name="running">Where the running server says it listens.</param>
-    /// <param name="process">Identity of the running server: another one needs another connection.</param>
-    /// <returns>The reading, and the server's version when it answered.</returns>
+    /// <summary>Probes the server.</summary>
+    /// <param name="running">The PID file, which contains the server's address.</param>
+    /// <param name="process">Identifies the server process. A different process gets a new connection.</param>
+    /// <returns>The reading, and <c>server_version_num</c> or 0 if the server did not respond.</returns>
     public async Task<(SqlReading Reading, int Version)> AskAsync(
         PostmasterPidFile? running,
         object process,
@@ -39,7 +41,7 @@ internal sealed class PostgresProbe(
         var left = deadline - askedAt;
         if (left <= TimeSpan.Zero)
         {
-            return (new SqlReading.Unknown("there was no time left to ask"), 0);
+            return (new SqlReading.Unknown("the deadline passed before the probe could start"), 0);
         }
 
         // A session that was opened before the pid file was read lacks the options that depend on the version.
@@ -47,7 +49,7 @@ internal sealed class PostgresProbe(
         if (session is null || (running is not null && !session.KnewPidFile))
         {
             Abandon();
-            session = new(process, connections.Local(running, ApplicationName, StatementTimeoutMs))
+            session = new Session(process, connections.Local(running, ApplicationName, StatementTimeoutMs))
             {
                 KnewPidFile = running is not null,
             };
@@ -58,13 +60,13 @@ internal sealed class PostgresProbe(
         var answer = AskAsync(session, running, askedAt, left, timeout.Token);
         try
         {
-            // Not by the token alone: a cancelled call may itself wait for a server that does not answer.
-            return await answer.WaitAsync(left, clock).ConfigureAwait(false);
+            // The token alone is not enough, because a canceled call may itself wait for a hung server.
+            return await answer.WaitAsync(left, clock);
         }
         catch (TimeoutException)
         {
             Abandon(session, answer);
-            return (new SqlReading.Unknown($"no answer within {left.TotalSeconds:0.0} s"), 0);
+            return (new SqlReading.Unknown($"the probe timed out after {left.TotalSeconds:0.0} s"), 0);
         }
     }
 
@@ -84,16 +86,16 @@ internal sealed class PostgresProbe(
     {
         try
         {
-            var command = session.Command ??= await session.OpenAsync(timeout).ConfigureAwait(false);
+            var command = session.Command ??= await session.OpenAsync(timeout);
             logins.LetIn();
-            var (reading, version, hasReceiver) = await ReadAsync(command, askedAt, timeout).ConfigureAwait(false);
+            var (reading, version, hasReceiver) = await ReadAsync(command, askedAt, timeout);
             var remembered = timelines.Remember(reading);
-            return hasReceiver
-                ? (remembered, version)
-                : (
-                    await timelines.CompleteAsync(remembered, running, askedAt + left, timeout).ConfigureAwait(false),
-                    version
-                );
+            if (!hasReceiver)
+            {
+                remembered = await timelines.CompleteAsync(remembered, running, askedAt + left, timeout);
+            }
+
+            return (remembered, version);
         }
         catch (PostgresException e) when (e.SqlState == CannotConnectNow)
         {
@@ -102,7 +104,8 @@ internal sealed class PostgresProbe(
         }
         catch (PostgresException e) when (e.SqlState == QueryCanceled)
         {
-            return (new SqlReading.Unknown(e.MessageText), 0); // the server lives; the connection is good
+            // The statement timed out, but the connection is still usable.
+            return (new SqlReading.Unknown(e.MessageText), 0);
         }
         catch (PostgresException e) when (LoginComplaint.IsRefusal(e))
         {
@@ -118,7 +121,7 @@ internal sealed class PostgresProbe(
         catch (OperationCanceledException)
         {
             Abandon(session);
-            return (new SqlReading.Unknown("no answer in time"), 0);
+            return (new SqlReading.Unknown("the probe timed out"), 0);
         }
         catch (Exception e)
             when (e
@@ -140,17 +143,14 @@ internal sealed class PostgresProbe(
         CancellationToken timeout
     )
     {
-        var row = await command.ExecuteReaderAsync(timeout).ConfigureAwait(false);
-        await using (row.ConfigureAwait(false))
-        {
-            await row.ReadAsync(timeout).ConfigureAwait(false);
-            return ProbeRow.Read(row, askedAt);
-        }
+        await using var row = await command.ExecuteReaderAsync(timeout);
+        await row.ReadAsync(timeout);
+        return ProbeRow.Read(row, askedAt);
     }
 
     private void Abandon() => Abandon(_session);
 
-    /// <param name="pending">The call on it that may still be under way; null when none is.</param>
+    /// <param name="pending">The call that may still be running on the session, or null.</param>
     private void Abandon(Session? session, Task? pending = null)
     {
         if (session is not null && Interlocked.CompareExchange(ref _session, null, session) == session)
@@ -172,31 +172,32 @@ internal sealed class PostgresProbe(
         public async Task<NpgsqlCommand> OpenAsync(CancellationToken timeout)
         {
             _connection = source.CreateConnection();
-            await _connection.OpenAsync(timeout).ConfigureAwait(false);
+            await _connection.OpenAsync(timeout);
             var command = new NpgsqlCommand(PostgresQueries.Probe, _connection);
-            await command.PrepareAsync(timeout).ConfigureAwait(false);
+            await command.PrepareAsync(timeout);
             return command;
         }
 
         /// <summary>
-        /// Closing sends a last message to the server, which may hang. So nobody waits for it, and a failure is ignored.
+        /// Closes the connection in the background and ignores errors, because closing sends a message to a server that
+        /// may hang.
         /// </summary>
         /// <remarks>
-        /// Do not close it while the driver cancels a call on it. The driver would find its buffers gone, on a timer's thread, and that would
-        /// end the whole process.
+        /// The pending call must finish first. If the connection is closed while Npgsql cancels a call, Npgsql throws
+        /// on a timer thread, which terminates the process.
         /// </remarks>
         public void CloseInBackground(Task pending) =>
             _ = Task.Run(async () =>
             {
                 try
                 {
-                    await pending.ConfigureAwait(false);
+                    await pending;
                     if (_connection is { } connection)
                     {
-                        await connection.DisposeAsync().ConfigureAwait(false);
+                        await connection.DisposeAsync();
                     }
 
-                    await source.DisposeAsync().ConfigureAwait(false);
+                    await source.DisposeAsync();
                 }
                 catch (Exception e)
                     when (e
@@ -209,11 +210,14 @@ internal sealed class PostgresProbe(
     }
 }
 
-/// <summary>Errors of the database driver as one line.</summary>
+/// <summary>Formats Npgsql errors as one line.</summary>
 internal static class SqlErrors
 {
     public static string Describe(NpgsqlException e) =>
-        e is PostgresException server ? $"{server.SqlState}: {server.MessageText}"
-        : e.InnerException is { } inner ? $"{e.Message} ({inner.Message})"
-        : e.Message;
+        e switch
+        {
+            PostgresException server => $"{server.SqlState}: {server.MessageText}",
+            { InnerException: { } inner } => $"{e.Message} ({inner.Message})",
+            _ => e.Message,
+        };
 }

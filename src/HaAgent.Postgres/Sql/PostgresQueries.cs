@@ -1,15 +1,17 @@
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>
-/// Every SQL text the agent sends, for PostgreSQL 13 to 18. All run with <c>search_path = pg_catalog</c>.
+/// The SQL statements that the agent sends, valid for PostgreSQL 13 to 18. All run with <c>search_path =
+/// pg_catalog</c>.
 /// </summary>
 internal static class PostgresQueries
 {
-    /// <summary>Everything the probe wants, in one row. The columns are read by <see cref="ProbeRow"/>.</summary>
+    /// <summary>The server's complete status in one row, which <see cref="ProbeRow"/> parses.</summary>
     /// <remarks>
-    /// Asked once, `in_recovery` decides which functions may be called: some fail in the other role. The timeline of a
-    /// primary is that of its current WAL file's name. Everything has a base type, so that no type needs to be loaded.
-    /// A standby asks for a stream, or waits to ask again, only when its own WAL has come to an end: the last column tells whether it may have more.
+    /// <c>in_recovery</c> is evaluated once and guards the functions that fail in the other role. A primary's timeline
+    /// is taken from the name of its current WAL segment. All columns have built-in types, so Npgsql need not load
+    /// types. The last column is true while a standby may still have local WAL to replay: it requests streaming, or
+    /// waits to retry, only after reaching the end of that WAL.
     /// </remarks>
     public const string Probe = """
         SELECT r.in_recovery,
@@ -30,17 +32,21 @@ internal static class PostgresQueries
                current_setting('synchronous_commit'),
                current_setting('synchronous_standby_names'),
                CASE WHEN current_setting('synchronous_standby_names') <> ''
-                    THEN (SELECT wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay') FROM pg_stat_activity WHERE backend_type = 'checkpointer') END,
-               (SELECT json_agg(json_build_array(pid, usename, application_name, host(client_addr), state, sync_state, sync_priority,
-                       flush_lsn::text, write_lsn::text, replay_lsn::text,
+                    THEN (SELECT wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')
+                          FROM pg_stat_activity WHERE backend_type = 'checkpointer') END,
+               (SELECT json_agg(json_build_array(pid, usename, application_name, host(client_addr), state,
+                       sync_state, sync_priority, flush_lsn::text, write_lsn::text, replay_lsn::text,
                        (SELECT min(slot_name::text) FROM pg_replication_slots WHERE active_pid = w.pid)))::text
                   FROM pg_stat_replication w),
-               (SELECT json_agg(json_build_array(slot_name, slot_type, active, restart_lsn::text, confirmed_flush_lsn::text,
-                       xmin IS NOT NULL, database, plugin, wal_status, catalog_xmin::text, to_json(s)->'failover',
-                       r.in_recovery AND to_json(s)->>'synced' = 'false' AND current_setting('sync_replication_slots', true) = 'on'))::text
+               (SELECT json_agg(json_build_array(slot_name, slot_type, active, restart_lsn::text,
+                       confirmed_flush_lsn::text, xmin IS NOT NULL, database, plugin, wal_status, catalog_xmin::text,
+                       to_json(s)->'failover',
+                       r.in_recovery AND to_json(s)->>'synced' = 'false'
+                           AND current_setting('sync_replication_slots', true) = 'on'))::text
                   FROM pg_replication_slots s WHERE NOT temporary),
                r.in_recovery AND pg_last_wal_receive_lsn() IS NULL
-                    AND (SELECT wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream') FROM pg_stat_activity WHERE backend_type = 'startup') IS NOT TRUE
+                   AND (SELECT wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream')
+                        FROM pg_stat_activity WHERE backend_type = 'startup') IS NOT TRUE
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c
          CROSS JOIN pg_control_recovery() m
@@ -51,15 +57,18 @@ internal static class PostgresQueries
 
     public const string VersionNumber = "SELECT current_setting('server_version_num')::int4";
 
-    /// <summary>What somebody has set, with units, and what a configuration of the agent says in any case.</summary>
+    /// <summary>
+    /// The explicitly set parameters with their units, and the parameters that every agent configuration contains.
+    /// </summary>
     public const string ConfiguredSettings = """
         SELECT name::text, current_setting(name)
           FROM pg_settings
          WHERE (context <> 'internal' AND source IN ('configuration file', 'command line', 'environment variable')
                 AND category <> 'Write-Ahead Log / Recovery Target' AND setting <> '(disabled)')
-            OR name IN ('data_directory', 'config_file', 'hba_file', 'ident_file', 'listen_addresses', 'port', 'cluster_name', 'wal_level',
-                        'hot_standby', 'max_connections', 'max_wal_senders', 'max_replication_slots', 'max_prepared_transactions',
-                        'max_locks_per_transaction', 'max_worker_processes', 'track_commit_timestamp', 'wal_log_hints', 'wal_keep_size')
+           OR name IN ('data_directory', 'config_file', 'hba_file', 'ident_file', 'listen_addresses', 'port',
+                       'cluster_name', 'wal_level', 'hot_standby', 'max_connections', 'max_wal_senders',
+                       'max_replication_slots', 'max_prepared_transactions', 'max_locks_per_transaction',
+                       'max_worker_processes', 'track_commit_timestamp', 'wal_log_hints', 'wal_keep_size')
         """;
 
     public const string ReplicationUsers = """
@@ -70,29 +79,35 @@ internal static class PostgresQueries
 
     public const string WaitForNoStandby = "SET synchronous_commit = off";
 
-    /// <summary>A transaction with a number leaves a record of its end in the WAL, and nothing else.</summary>
+    /// <summary>
+    /// Assigns a transaction ID, so that the transaction writes a commit record to the WAL and nothing else.
+    /// </summary>
     public const string WriteLittle = "SELECT txid_current()";
 
     public const string Setting = "SELECT current_setting($1::text)";
 
     public const string ResumeReplay = "SELECT pg_wal_replay_resume()";
 
-    /// <summary>Reserves WAL at once, so that nothing that a member needs is removed before it connects.</summary>
+    /// <summary>Reserves WAL immediately, so that the WAL a member needs is not removed before it connects.</summary>
     public const string CreatePhysicalSlot = "SELECT pg_create_physical_replication_slot(($1::text)::name, true)::text";
 
     public const string CreateLogicalSlot =
         "SELECT pg_create_logical_replication_slot(($1::text)::name, ($2::text)::name)::text";
 
-    /// <summary>Of a running primary: slots by their names, separated by commas.</summary>
+    /// <summary>The slots named in the comma-separated list $1. Returns no rows on a standby.</summary>
     public const string SlotsOfLeader = """
         SELECT slot_name::text, database::text, plugin::text, catalog_xmin::text, restart_lsn::text
           FROM pg_replication_slots WHERE NOT pg_is_in_recovery() AND slot_name = ANY (string_to_array($1, ','))
         """;
 
-    /// <summary>Likewise, with PostgreSQL's own file of each.</summary>
+    /// <summary>
+    /// The logical slots named in the comma-separated list $1, each with the content of its state file.
+    /// </summary>
     public const string SlotFilesOfLeader = """
-        SELECT slot_name::text, database::text, plugin::text, pg_read_binary_file('pg_replslot/' || slot_name || '/state')
-          FROM pg_replication_slots WHERE NOT pg_is_in_recovery() AND plugin IS NOT NULL AND slot_name = ANY (string_to_array($1, ','))
+        SELECT slot_name::text, database::text, plugin::text,
+               pg_read_binary_file('pg_replslot/' || slot_name || '/state')
+        FROM pg_replication_slots
+        WHERE NOT pg_is_in_recovery() AND plugin IS NOT NULL AND slot_name = ANY (string_to_array($1, ','))
         """;
 
     /// <summary>Whether a slot of this name exists, how many more could be added, and the replay LSN.</summary>
@@ -113,7 +128,7 @@ internal static class PostgresQueries
           FROM pg_settings WHERE name = 'wal_segment_size'
         """;
 
-    /// <summary>The names in the folder $1 of the data directory.</summary>
+    /// <summary>The entries of directory $1, relative to the data directory.</summary>
     public const string ListFolder = "SELECT pg_ls_dir($1::text, false, false)";
 
     /// <summary>At most $3 bytes of the file $1, from the offset $2. Fails if the file does not exist.</summary>
@@ -124,9 +139,13 @@ internal static class PostgresQueries
 
     public const string AdvanceSlot = "SELECT pg_replication_slot_advance(($1::text)::name, ($2::text)::pg_lsn)::text";
 
-    /// <summary>A logical slot. One that is further on already stays where it is: PostgreSQL would refuse to go back, as it refuses when WAL is missing.</summary>
+    /// <summary>
+    /// Advances a logical slot, but never backwards. PostgreSQL would reject that with the same error code as for
+    /// missing WAL.
+    /// </summary>
     public const string AdvanceLogicalSlot = """
-        SELECT pg_replication_slot_advance(slot_name, GREATEST(($2::text)::pg_lsn, confirmed_flush_lsn))::text FROM pg_replication_slots WHERE slot_name = ($1::text)::name
+        SELECT pg_replication_slot_advance(slot_name, GREATEST(($2::text)::pg_lsn, confirmed_flush_lsn))::text
+        FROM pg_replication_slots WHERE slot_name = ($1::text)::name
         """;
 
     /// <summary>Changes when a backend has read its configuration files again.</summary>
@@ -135,39 +154,46 @@ internal static class PostgresQueries
     public const string Parameters =
         "SELECT name, vartype, unit, min_val, max_val, array_to_string(enumvals, chr(10)), context FROM pg_settings";
 
-    /// <summary>As <c>postgres --version</c> tells it behind the product's name.</summary>
+    /// <summary>The version as <c>postgres --version</c> prints it after the product name.</summary>
     public const string Version = "SELECT current_setting('server_version')";
 
-    /// <summary>What the files say, read at this moment; the last entry of a name counts.</summary>
+    /// <summary>The current content of the configuration files. The last entry for a name takes effect.</summary>
     /// <remarks>
-    /// By reading the files the session learns which parameters need a restart: so query <see cref="PendingRestart"/> after this. An entry that
-    /// only needs a restart is marked as an error too. The last column says whether it is in the file that the agent writes.
+    /// Reading the files updates the session's <c>pending_restart</c> flags, so run <see cref="PendingRestart"/>
+    /// afterwards. An entry that only needs a restart is also marked as an error. The last column is true for entries
+    /// in the generated file.
     /// </remarks>
     public const string FileSettings =
         "SELECT lower(name), setting, error, sourcefile, sourceline, sourcefile = current_setting('config_file') FROM pg_file_settings ORDER BY seqno";
 
     /// <summary>
-    /// Parameters whose new value waits for a restart, with what they would be if no file gave them, and whether the value in force is from the
-    /// file that the agent writes.
+    /// The parameters that need a restart, with their built-in defaults and whether the current value comes from the
+    /// generated file.
     /// </summary>
     public const string PendingRestart = """
         SELECT name, setting, unit, vartype, boot_val, sourcefile = current_setting('config_file')
           FROM pg_settings WHERE pending_restart ORDER BY name
         """;
 
-    /// <summary>All lines of <c>pg_hba.conf</c>, read at this moment, and whether the server would refuse the whole file for them.</summary>
-    /// <remarks>A rule that can never match (<c>hostssl</c> without TLS) has an error and is taken all the same: it has a type then.</remarks>
+    /// <summary>
+    /// The current lines of <c>pg_hba.conf</c>, and whether each would make the server reject the file.
+    /// </summary>
+    /// <remarks>
+    /// A rule that can never match, such as <c>hostssl</c> without TLS, has an error but is accepted. Its type is not
+    /// null.
+    /// </remarks>
     public const string HbaLines =
         "SELECT line_number, error, type IS NULL FROM pg_hba_file_rules ORDER BY line_number";
 
-    /// <summary>What applies at this moment, without what the server reports of itself.</summary>
+    /// <summary>The settings in effect, without the read-only ones.</summary>
     public const string Settings = "SELECT name, setting, unit FROM pg_settings WHERE context <> 'internal'";
 
-    /// <summary>Where a leader stands, and the history of its timeline (empty on timeline 1).</summary>
+    /// <summary>
+    /// The server's system identifier and recovery state, and its timeline (on a primary) or LSN (on a standby).
+    /// </summary>
     /// <remarks>
-    /// Plain SQL with the credentials and the rights that pg_rewind needs from the same server, so that no second kind
-    /// of connection (replication) has to be allowed: everybody may call the pg_control functions, and the rewind user
-    /// may read binary files.
+    /// This is plain SQL that the rewind user can run, so no replication connection has to be allowed. The
+    /// <c>pg_control_*</c> functions need no special privileges.
     /// </remarks>
     public const string LeaderFacts = """
         SELECT (SELECT system_identifier::text FROM pg_control_system()),
@@ -177,20 +203,25 @@ internal static class PostgresQueries
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
         """;
 
-    /// <summary>It is a primary, and its last checkpoint is from before its promotion.</summary>
+    /// <summary>Whether the server is a primary whose last checkpoint predates its promotion.</summary>
     public const string LacksFirstCheckpoint = """
-        SELECT CASE WHEN pg_is_in_recovery() THEN false ELSE substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8) <> upper(lpad(to_hex(timeline_id), 8, '0')) END
+        SELECT CASE WHEN pg_is_in_recovery() THEN false
+                    ELSE substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8)
+                        <> upper(lpad(to_hex(timeline_id), 8, '0')) END
           FROM pg_control_checkpoint()
         """;
 
     public const string ReadHistoryFile = "SELECT pg_read_binary_file($1::text)";
 
     /// <summary>
-    /// A piece of a primary's WAL: from the byte before $1, $2 bytes, which end at $3, in the files of the timeline $4 (eight hexadecimal digits).
-    /// With the name of its file and the place in it. The bytes are null when it has not written so far, which the last column tells, or has
-    /// removed the file.
+    /// Reads $2 bytes of a primary's WAL on timeline $4 (eight hexadecimal digits), from LSN $1 minus one byte up to
+    /// LSN $3. Returns the segment name, the offset, the bytes, and whether the primary has flushed that far. The bytes
+    /// are null if it has not, or if the segment was removed.
     /// </summary>
-    /// <remarks>If the piece begins a file, PostgreSQL would return the name of the file before. So it begins one byte earlier.</remarks>
+    /// <remarks>
+    /// $1 is one byte past the start because, for an LSN at a segment boundary, PostgreSQL would return the previous
+    /// segment.
+    /// </remarks>
     public const string ReadWal = """
         SELECT w.name, w.place,
                CASE WHEN pg_current_wal_flush_lsn() >= ($3::text)::pg_lsn
@@ -200,9 +231,10 @@ internal static class PostgresQueries
                   FROM pg_walfile_name_offset(($1::text)::pg_lsn)) w
         """;
 
-    /// <summary>How far the local server is: replayed, or flushed as primary.</summary>
+    /// <summary>The local server's replay LSN, or its flush LSN if it is a primary.</summary>
     public const string LocalPosition = """
-        SELECT r.in_recovery, CASE WHEN r.in_recovery THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END::text
+        SELECT r.in_recovery,
+               CASE WHEN r.in_recovery THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END::text
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
         """;
 
@@ -211,15 +243,18 @@ internal static class PostgresQueries
     public const string Tablespaces =
         "SELECT oid::text, pg_tablespace_location(oid) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global') ORDER BY oid";
 
-    /// <summary>Likewise, with the names of what is in each folder, separated by slashes.</summary>
+    /// <summary>
+    /// Like <see cref="Tablespaces"/>, plus the entries of each tablespace directory, separated by slashes.
+    /// </summary>
     public const string TablespacesToRewind = """
-        SELECT oid::text, pg_tablespace_location(oid), (SELECT string_agg(name, '/') FROM pg_ls_dir('pg_tblspc/' || oid, true, false) AS name)
+        SELECT oid::text, pg_tablespace_location(oid),
+               (SELECT string_agg(name, '/') FROM pg_ls_dir('pg_tblspc/' || oid, true, false) AS name)
           FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global') ORDER BY oid
         """;
 
     /// <summary>
-    /// The files of the data directory that <c>pg_rewind</c> copies whole, but for those in PostgreSQL's own folders. One byte is read of
-    /// each: the query fails where one cannot be read.
+    /// The files that <c>pg_rewind</c> copies in full, excluding those in PostgreSQL's own subdirectories. The query
+    /// reads one byte of each, so it fails if a file is unreadable.
     /// </summary>
     public const string FilesToRewind = """
         WITH RECURSIVE files (path, isdir) AS (
@@ -229,13 +264,15 @@ internal static class PostgresQueries
           FROM files, pg_ls_dir(path, true, false) AS name
           WHERE isdir AND path !~ '^(base|global|pg_[^/]*)$')
         SELECT path FROM files
-        WHERE NOT isdir AND path NOT IN ('postmaster.pid', 'postmaster.opts') AND pg_read_binary_file(path, 0, 1, true) IS NOT NULL
+        WHERE NOT isdir AND path NOT IN ('postmaster.pid', 'postmaster.opts')
+            AND pg_read_binary_file(path, 0, 1, true) IS NOT NULL
         """;
 
     public const string RoleExists = "SELECT EXISTS (SELECT 1 FROM pg_roles WHERE rolname = ($1::text)::name)";
 
     /// <summary>
-    /// For sessions whose statements hold passwords: none of them reaches a log, nor waits for a standby.
+    /// Settings for sessions whose statements contain passwords. No statement is logged, and no commit waits for a
+    /// standby.
     /// </summary>
     public static readonly string[] Discreetly =
     [
@@ -264,13 +301,14 @@ internal static class PostgresQueries
     public static string Role(bool exists, UserCredentials user, string attributes)
     {
         var password = user.Password is { } secret ? $" PASSWORD {Literal(secret)}" : "";
-        // callers have looked
         return $"{(exists ? "ALTER" : "CREATE")} ROLE {Identifier(user.Username!)} WITH {attributes}{password}";
     }
 
-    /// <summary>The same in one statement, for a backend that answers no questions.</summary>
+    /// <summary>
+    /// Creates or alters a role in one statement, for a single-user backend whose results the agent cannot read.
+    /// </summary>
     public static string EnsureRole(UserCredentials user, string attributes) =>
-        $"DO $haagent$BEGIN IF EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = {Literal(user.Username!)}) " // callers have looked
+        $"DO $haagent$BEGIN IF EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = {Literal(user.Username!)}) "
         + $"THEN {Role(exists: true, user, attributes)}; ELSE {Role(exists: false, user, attributes)}; END IF; END$haagent$";
 
     public static string GrantExecute(string function, string role) =>
@@ -278,9 +316,11 @@ internal static class PostgresQueries
 
     public static string Identifier(string name) => "\"" + name.Replace("\"", "\"\"", StringComparison.Ordinal) + "\"";
 
-    /// <summary>Fails when the server does not have it.</summary>
+    /// <summary>Fails if the library is not installed on the server.</summary>
     public static string Load(string library) => "LOAD " + Literal(library);
 
-    /// <summary>With <c>standard_conforming_strings</c> on, a quote is all that needs care.</summary>
+    /// <summary>
+    /// Quotes a string literal. With <c>standard_conforming_strings</c> on, only single quotes need escaping.
+    /// </summary>
     private static string Literal(string text) => "'" + text.Replace("'", "''", StringComparison.Ordinal) + "'";
 }

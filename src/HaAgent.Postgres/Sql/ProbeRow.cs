@@ -7,50 +7,62 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Sql;
 
-/// <summary>
-/// Turns the row of <see cref="PostgresQueries.Probe"/> into a reading; here positions become <see cref="Lsn"/>.
-/// </summary>
+/// <summary>Converts the result row of <see cref="PostgresQueries.Probe"/> to a reading.</summary>
 internal static class ProbeRow
 {
-    /// <returns>The reading, <c>server_version_num</c>, and whether a wal receiver told the timeline.</returns>
+    /// <returns>The reading, <c>server_version_num</c>, and whether the timeline came from a WAL receiver.</returns>
     public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(DbDataReader row, Instant askedAt)
     {
-        var inRecovery = row.GetBoolean(0);
-        var ofControlFile = Tli(row, 4);
+        var inRecovery = row.GetBoolean(ProbeColumn.InRecovery);
+        var ofControlFile = Tli(row, ProbeColumn.CheckpointTimeline);
+        var receivedTimeline = Tli(row, ProbeColumn.ReceivedTimeline);
         var timeline = inRecovery
-            ? Tli(row, 3) is { IsKnown: true } received
-                ? received
-                : Later(ofControlFile, Tli(row, 5))
-            : new(uint.Parse(row.GetString(1), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
-        var restoreCommand = row.GetString(12);
-        var streaming = !row.IsDBNull(11) && row.GetString(11) == "streaming";
+            ? GetStandbyTimeline(row, receivedTimeline, ofControlFile)
+            : new Timeline(
+                uint.Parse(
+                    row.GetString(ProbeColumn.PrimaryTimeline),
+                    NumberStyles.AllowHexSpecifier,
+                    CultureInfo.InvariantCulture
+                )
+            );
+        var restoreCommand = row.GetString(ProbeColumn.RestoreCommand);
         var reading = new SqlReading.Answered
         {
             AskedAt = askedAt,
             InRecovery = inRecovery,
             Timeline = timeline,
-            Flushed = Position(row, 2),
-            Received = Position(row, 6),
-            Replayed = Position(row, 7),
-            LatestEnd = Position(row, 8),
-            ReplayedAt = Moment(row, 9),
-            ReplayPaused = row.GetBoolean(10),
-            ReplaysOwnWal = row.GetBoolean(20),
-            ReplicationState =
-                !inRecovery ? null
-                : streaming ? "streaming"
-                : restoreCommand.Length > 0 ? "in archive recovery"
-                : null,
+            Flushed = Position(row, ProbeColumn.FlushLsn),
+            Received = Position(row, ProbeColumn.ReceiveLsn),
+            Replayed = Position(row, ProbeColumn.ReplayLsn),
+            LatestEnd = Position(row, ProbeColumn.LatestEndLsn),
+            ReplayedAt = Moment(row, ProbeColumn.ReplayTimestamp),
+            ReplayPaused = row.GetBoolean(ProbeColumn.IsReplayPaused),
+            ReplaysOwnWal = row.GetBoolean(ProbeColumn.IsReplayingLocalWal),
+            ReplicationState = inRecovery ? GetReplicationState(row, restoreCommand) : null,
             RestoreCommand = restoreCommand.Length > 0 ? restoreCommand : null,
-            PostmasterStartTime = Moment(row, 13),
+            PostmasterStartTime = Moment(row, ProbeColumn.PostmasterStartTime),
             CheckpointOnCurrentTimeline = !inRecovery && ofControlFile == timeline,
-            SynchronousCommit = row.GetString(15),
-            SynchronousStandbyNames = row.GetString(16),
-            CheckpointerWaits = !row.IsDBNull(17) && row.GetBoolean(17),
-            WalSenders = Senders(row, 18),
-            Slots = Slots(row, 19),
+            SynchronousCommit = row.GetString(ProbeColumn.SynchronousCommit),
+            SynchronousStandbyNames = row.GetString(ProbeColumn.SynchronousStandbyNames),
+            CheckpointerWaits =
+                !row.IsDBNull(ProbeColumn.IsCheckpointerIdle) && row.GetBoolean(ProbeColumn.IsCheckpointerIdle),
+            WalSenders = Senders(row, ProbeColumn.WalSendersJson),
+            Slots = Slots(row, ProbeColumn.SlotsJson),
         };
-        return (reading, row.GetInt32(14), Tli(row, 3).IsKnown);
+        return (reading, row.GetInt32(ProbeColumn.ServerVersion), receivedTimeline.IsKnown);
+    }
+
+    private static Timeline GetStandbyTimeline(DbDataReader row, Timeline received, Timeline checkpoint) =>
+        received.IsKnown ? received : Timeline.Max(checkpoint, Tli(row, ProbeColumn.MinRecoveryTimeline));
+
+    private static string? GetReplicationState(DbDataReader row, string restoreCommand)
+    {
+        if (!row.IsDBNull(ProbeColumn.ReceiverStatus) && row.GetString(ProbeColumn.ReceiverStatus) == "streaming")
+        {
+            return "streaming";
+        }
+
+        return restoreCommand.Length > 0 ? "in archive recovery" : null;
     }
 
     private static ImmutableArray<WalSender> Senders(DbDataReader row, int column) =>
@@ -111,14 +123,40 @@ internal static class ProbeRow
     private static Timeline Tli(DbDataReader row, int column) =>
         row.IsDBNull(column) ? Timeline.Unknown : new((uint)row.GetInt32(column));
 
-    private static Timeline Later(Timeline a, Timeline b) => a >= b ? a : b;
-
     private static DateTimeOffset? Moment(DbDataReader row, int column) =>
         row.IsDBNull(column) ? null : Moment(row.GetDouble(column));
 
-    /// <summary>Null outside the years 1970 to 9999. PostgreSQL's timestamps reach further, up to infinity.</summary>
+    /// <summary>
+    /// Returns null outside the years 1970 to 9999. PostgreSQL's timestamps have a wider range, including infinity.
+    /// </summary>
     internal static DateTimeOffset? Moment(double epochSeconds) =>
         epochSeconds >= 0 && epochSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.UnixEpoch.AddTicks((long)(epochSeconds * TimeSpan.TicksPerSecond))
             : null;
+
+    /// <summary>The column positions in <see cref="PostgresQueries.Probe"/>.</summary>
+    private static class ProbeColumn
+    {
+        public const int InRecovery = 0;
+        public const int PrimaryTimeline = 1;
+        public const int FlushLsn = 2;
+        public const int ReceivedTimeline = 3;
+        public const int CheckpointTimeline = 4;
+        public const int MinRecoveryTimeline = 5;
+        public const int ReceiveLsn = 6;
+        public const int ReplayLsn = 7;
+        public const int LatestEndLsn = 8;
+        public const int ReplayTimestamp = 9;
+        public const int IsReplayPaused = 10;
+        public const int ReceiverStatus = 11;
+        public const int RestoreCommand = 12;
+        public const int PostmasterStartTime = 13;
+        public const int ServerVersion = 14;
+        public const int SynchronousCommit = 15;
+        public const int SynchronousStandbyNames = 16;
+        public const int IsCheckpointerIdle = 17;
+        public const int WalSendersJson = 18;
+        public const int SlotsJson = 19;
+        public const int IsReplayingLocalWal = 20;
+    }
 }

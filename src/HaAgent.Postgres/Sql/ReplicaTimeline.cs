@@ -5,15 +5,16 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
 
-/// <summary>The newest timeline that a replica was seen to have, for as long as its postmaster lives.</summary>
+/// <summary>Tracks the highest timeline that a replica has reported during the life of its postmaster.</summary>
 /// <remarks>
-/// A WAL receiver knows its timeline. The control file follows only at the next restartpoint, minutes later. When it matters which replica is
-/// furthest, the receiver is gone, and the control file alone would show a timeline that was left long ago. Then the server is asked which
-/// timeline it replays, once for each position. The timeline of WAL that was received but not replayed is known only if it was seen before.
+/// A WAL receiver reports its timeline, but the control file is updated only at the next restartpoint, minutes later.
+/// During an election the receiver is gone, and the control file alone could show an outdated timeline. The server is
+/// then queried for its replay timeline, once per replay LSN. The timeline of WAL that was received but not yet
+/// replayed is known only from earlier readings.
 /// </remarks>
 internal sealed class ReplicaTimeline(ReplayTimeline replay, LoginComplaint refusals, TimeProvider clock)
 {
-    /// <summary>The pause after a question without an answer, because each question is a line in the server's log.</summary>
+    /// <summary>The delay after a failed query. Each failure writes a line to the server's log.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(30);
 
     /// <summary>A login needs at least this time.</summary>
@@ -39,11 +40,15 @@ internal sealed class ReplicaTimeline(ReplayTimeline replay, LoginComplaint refu
         }
     }
 
-    /// <summary>The same reading with the timeline that the server replays, where that is not known by now.</summary>
-    /// <param name="reading">Of a standby without a wal receiver, remembered.</param>
-    /// <param name="running">Where the server says it listens.</param>
-    /// <param name="deadline">Of the whole probe. Half of what is left of it is for this; without an answer the reading stays as it is.</param>
-    /// <param name="stop">The probe is given up.</param>
+    /// <summary>
+    /// Returns the reading with the server's replay timeline, unless that is already known for the current replay LSN.
+    /// </summary>
+    /// <param name="reading">The result of <see cref="Remember"/> for a standby without a WAL receiver.</param>
+    /// <param name="running">The PID file, which contains the server's address.</param>
+    /// <param name="deadline">
+    /// The deadline of the whole probe. The query may use half of the remaining time. If it fails, the reading is
+    /// returned unchanged.
+    /// </param>
     public async Task<SqlReading.Answered> CompleteAsync(
         SqlReading.Answered reading,
         PostmasterPidFile? running,
@@ -59,7 +64,7 @@ internal sealed class ReplicaTimeline(ReplayTimeline replay, LoginComplaint refu
 
         try
         {
-            var replays = await replay.AskAsync(running, within, stop).ConfigureAwait(false);
+            var replays = await replay.AskAsync(running, within, stop);
             refusals.LetIn();
             Asked(reading);
             return Remember(replays > reading.Timeline ? reading with { Timeline = replays } : reading);
@@ -70,7 +75,7 @@ internal sealed class ReplicaTimeline(ReplayTimeline replay, LoginComplaint refu
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // Whatever the reason is: the position is known, and matters most.
+            // Keep the reading despite any error, because its LSN matters more than the timeline.
         }
 
         lock (_gate)

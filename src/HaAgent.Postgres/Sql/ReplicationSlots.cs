@@ -13,8 +13,8 @@ internal static partial class ReplicationSlots
     private const string UndefinedFile = "58P01";
     private const string NotInPrerequisiteState = "55000";
 
-    /// <summary>Makes all changes it can; what is already as wanted is done.</summary>
-    /// <returns>What failed, by slot; null when nothing did.</returns>
+    /// <summary>Applies as many changes as possible. A change that is already in effect counts as successful.</summary>
+    /// <returns>The errors by slot, or null if there were none.</returns>
     public static async Task<string?> ChangeAsync(SqlSession session, ImmutableArray<SlotChange> changes)
     {
         var problems = new List<string>();
@@ -28,24 +28,24 @@ internal static partial class ReplicationSlots
 
             try
             {
-                await ChangeAsync(session, change).ConfigureAwait(false);
+                await ChangeAsync(session, change);
             }
             catch (PostgresException e) when (IsDone(change, e.SqlState))
             {
-                // Somebody was faster; the goal holds.
+                // The slot was created or dropped concurrently, so the goal is met.
             }
             catch (PostgresException e)
                 when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or NotInPrerequisiteState)
             {
-                // The WAL that it needs is gone. Without it, the next comparison finds that a new copy is needed.
-                await session.GoOnAfterErrorAsync().ConfigureAwait(false);
-                await session.QueryAsync(PostgresQueries.DropSlot, change.Name).ConfigureAwait(false);
-                problems.Add($"{change.Name} is dropped and will be copied anew: {SqlErrors.Describe(e)}");
+                // The slot's WAL is gone. Drop the slot, so that the next comparison copies it from the leader again.
+                await session.GoOnAfterErrorAsync();
+                await session.QueryAsync(PostgresQueries.DropSlot, change.Name);
+                problems.Add($"{change.Name} was dropped and will be copied again: {SqlErrors.Describe(e)}");
             }
             catch (PostgresException e)
             {
                 problems.Add($"{change.Name}: {SqlErrors.Describe(e)}");
-                await session.GoOnAfterErrorAsync().ConfigureAwait(false);
+                await session.GoOnAfterErrorAsync();
             }
         }
 

@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
 
-/// <summary>A connection for a few statements, bounded by one deadline for all of them.</summary>
+/// <summary>A short-lived connection with one deadline for connecting and for all of its statements.</summary>
 internal sealed class SqlSession : IAsyncDisposable
 {
     private readonly NpgsqlDataSource _source;
@@ -27,9 +27,10 @@ internal sealed class SqlSession : IAsyncDisposable
         _stop = stop;
     }
 
-    /// <param name="source">Disposed with the session.</param>
-    /// <exception cref="NpgsqlException">No connection.</exception>
-    /// <exception cref="TimeoutException">None in time.</exception>
+    /// <summary>Opens the connection.</summary>
+    /// <param name="source">The data source, which is disposed with the session.</param>
+    /// <exception cref="NpgsqlException">The connection failed.</exception>
+    /// <exception cref="TimeoutException">The connection was not established in time.</exception>
     public static async Task<SqlSession> OpenAsync(
         NpgsqlDataSource source,
         TimeProvider clock,
@@ -42,18 +43,16 @@ internal sealed class SqlSession : IAsyncDisposable
         var session = new SqlSession(source, source.CreateConnection(), deadline, either, stop);
         try
         {
-            await session
-                .BoundedAsync(async token =>
-                {
-                    await session._connection.OpenAsync(token).ConfigureAwait(false);
-                    return true;
-                })
-                .ConfigureAwait(false);
+            await session.BoundedAsync(async token =>
+            {
+                await session._connection.OpenAsync(token);
+                return true;
+            });
             return session;
         }
         catch
         {
-            await session.DisposeAsync().ConfigureAwait(false);
+            await session.DisposeAsync();
             throw;
         }
     }
@@ -61,30 +60,24 @@ internal sealed class SqlSession : IAsyncDisposable
     public Task<int> ExecuteAsync(string sql, params string[] parameters) =>
         BoundedAsync(async token =>
         {
-            var command = Command(sql, parameters);
-            await using (command.ConfigureAwait(false))
-            {
-                return await command.ExecuteNonQueryAsync(token).ConfigureAwait(false);
-            }
+            await using var command = Command(sql, parameters);
+            return await command.ExecuteNonQueryAsync(token);
         });
 
-    /// <summary>All rows; a null of the database is null.</summary>
+    /// <summary>Returns all rows, with SQL NULL as null.</summary>
     public Task<List<object?[]>> QueryAsync(string sql, params string[] parameters) =>
         BoundedAsync(async token =>
         {
             var rows = new List<object?[]>();
             var command = Command(sql, parameters);
-            await using (command.ConfigureAwait(false))
+            await using (command)
             {
-                var reader = await command.ExecuteReaderAsync(token).ConfigureAwait(false);
-                await using (reader.ConfigureAwait(false))
+                await using var reader = await command.ExecuteReaderAsync(token);
+                while (await reader.ReadAsync(token))
                 {
-                    while (await reader.ReadAsync(token).ConfigureAwait(false))
-                    {
-                        var row = new object[reader.FieldCount];
-                        reader.GetValues(row);
-                        rows.Add([.. row.Select(value => value is DBNull ? null : value)]);
-                    }
+                    var row = new object[reader.FieldCount];
+                    reader.GetValues(row);
+                    rows.Add([.. row.Select(value => value is DBNull ? null : value)]);
                 }
             }
 
@@ -92,16 +85,16 @@ internal sealed class SqlSession : IAsyncDisposable
         });
 
     /// <summary>
-    /// After an error that PostgreSQL counts as one of the system, such as a missing file, Npgsql gives the connection up. Most of them are of one statement
-    /// alone.
+    /// Reopens the connection if necessary. Npgsql closes it after any system error (SQLSTATE class 58), such as a
+    /// missing file, although most of them affect only one statement.
     /// </summary>
     public Task GoOnAfterErrorAsync() =>
         BoundedAsync(async token =>
         {
             if (_connection.State != ConnectionState.Open)
             {
-                await _connection.CloseAsync().ConfigureAwait(false);
-                await _connection.OpenAsync(token).ConfigureAwait(false);
+                await _connection.CloseAsync();
+                await _connection.OpenAsync(token);
             }
 
             return true;
@@ -109,8 +102,8 @@ internal sealed class SqlSession : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _connection.DisposeAsync().ConfigureAwait(false);
-        await _source.DisposeAsync().ConfigureAwait(false);
+        await _connection.DisposeAsync();
+        await _source.DisposeAsync();
         _either.Dispose();
         _deadline.Dispose();
     }
@@ -130,16 +123,16 @@ internal sealed class SqlSession : IAsyncDisposable
     {
         try
         {
-            return await work(_either.Token).ConfigureAwait(false);
+            return await work(_either.Token);
         }
         catch (OperationCanceledException) when (!_stop.IsCancellationRequested)
         {
-            throw new TimeoutException("PostgreSQL did not answer in time");
+            throw new TimeoutException("PostgreSQL did not respond in time");
         }
         catch (Exception e)
             when (e is InvalidOperationException or ObjectDisposedException or System.Net.Sockets.SocketException)
         {
-            // What a broken connection may show instead of its own kind of error.
+            // A broken connection can throw these instead of an NpgsqlException.
             throw new NpgsqlException(e.Message, e);
         }
     }

@@ -5,12 +5,13 @@ using System.Security.Cryptography.X509Certificates;
 namespace HaAgent.Postgres.Tls;
 
 /// <summary>
-/// Sends all certificates of <c>sslcert</c> to the server, as libpq does, because the server may not know who issued the first one.
+/// Sends all certificates in <c>sslcert</c> to the server, as libpq does. The server may not have the intermediate CA
+/// certificates.
 /// </summary>
 internal static class ClientChain
 {
-    /// <param name="options">With the first certificate and its key.</param>
-    /// <param name="file">In PEM form; null: none is shown.</param>
+    /// <param name="options">The TLS options, which already contain the client certificate and its key.</param>
+    /// <param name="file">The path of the PEM file, or null if no client certificate is configured.</param>
     public static void Show(SslClientAuthenticationOptions options, string? file)
     {
         if (file is null || options.ClientCertificates is not [X509Certificate2 { HasPrivateKey: true } own, ..])
@@ -25,7 +26,7 @@ internal static class ClientChain
         }
         catch (CryptographicException)
         {
-            return; // another form (PFX), which holds a single one
+            return; // The file has another format (PFX), from which only one certificate is used.
         }
 
         if (all.Count > 1)

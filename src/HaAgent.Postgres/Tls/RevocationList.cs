@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace HaAgent.Postgres.Tls;
 
-/// <summary>One list of revoked certificates. RFC 5280, section 5.1.</summary>
+/// <summary>A certificate revocation list (CRL). See RFC 5280, section 5.1.</summary>
 internal sealed class RevocationList
 {
     private readonly byte[] _signed;
@@ -30,11 +30,12 @@ internal sealed class RevocationList
             nextUpdate
         );
 
-    /// <summary>When it is to be replaced at the latest; far away when it does not say.</summary>
+    /// <summary>The time at which the CRL expires, or the maximum value if it has no <c>nextUpdate</c>.</summary>
     public DateTimeOffset NextUpdate { get; }
 
-    /// <param name="der">A CertificateList.</param>
-    /// <returns>Null when it is none.</returns>
+    /// <summary>Parses a CRL.</summary>
+    /// <param name="der">A DER-encoded <c>CertificateList</c>.</param>
+    /// <returns>Null if the data is malformed.</returns>
     public static RevocationList? TryParse(byte[] der)
     {
         try
@@ -49,9 +50,9 @@ internal sealed class RevocationList
                 list.ReadInteger(); // version
             }
 
-            list.ReadSequence(); // the algorithm again
+            list.ReadSequence(); // signature algorithm, repeated
             var issuer = list.ReadEncodedValue().ToArray();
-            ReadTime(list); // since when it is in force
+            ReadTime(list); // thisUpdate
             var nextUpdate = list.HasData && IsTime(list.PeekTag()) ? ReadTime(list) : DateTimeOffset.MaxValue;
             var serials = new HashSet<string>(StringComparer.Ordinal);
             var revoked =
@@ -69,10 +70,10 @@ internal sealed class RevocationList
         }
     }
 
-    /// <summary>It bears the issuer's name, and its signature as far as .NET can check that.</summary>
+    /// <summary>Whether the CRL has the issuer's name and a valid signature.</summary>
     /// <remarks>
-    /// A list with another kind of signature (EdDSA, RSA-PSS with any length of salt) is accepted without that check. The operator has put the
-    /// file there, and without it the agent could not connect to a server that replication can reach.
+    /// Signature algorithms that .NET cannot verify (EdDSA, RSA-PSS with arbitrary salt length) are accepted unchecked.
+    /// The operator installed the file, and rejecting it would keep the agent from a server that replication can reach.
     /// </remarks>
     public bool IsFrom(X509Certificate2 issuer) =>
         _issuer.AsSpan().SequenceEqual(issuer.SubjectName.RawData) && IsSignedBy(issuer);
@@ -90,7 +91,7 @@ internal sealed class RevocationList
     {
         HashAlgorithmName? hash = _algorithm switch
         {
-            "1.2.840.113549.1.1.5" or "1.2.840.10045.4.1" => HashAlgorithmName.SHA1, // libpq takes such a list too
+            "1.2.840.113549.1.1.5" or "1.2.840.10045.4.1" => HashAlgorithmName.SHA1, // libpq accepts SHA-1 too.
             "1.2.840.113549.1.1.11" or "1.2.840.10045.4.3.2" => HashAlgorithmName.SHA256,
             "1.2.840.113549.1.1.12" or "1.2.840.10045.4.3.3" => HashAlgorithmName.SHA384,
             "1.2.840.113549.1.1.13" or "1.2.840.10045.4.3.4" => HashAlgorithmName.SHA512,

@@ -4,10 +4,13 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Postgres.Tls;
 
-/// <summary>Lists of revoked certificates: <c>sslcrl</c>, a file, and <c>sslcrldir</c>, a directory as <c>openssl rehash</c> makes it.</summary>
+/// <summary>
+/// Checks certificates against the CRLs in the file <c>sslcrl</c> and in the directory <c>sslcrldir</c>, as prepared by
+/// <c>openssl rehash</c>.
+/// </summary>
 /// <remarks>
-/// As with libpq, <c>sslcrl</c> without a list has no effect. But with <c>sslcrldir</c>, a certificate is refused if there is no list of its
-/// issuer, even if the directory is empty or missing.
+/// As in libpq, an <c>sslcrl</c> file without a CRL has no effect. With <c>sslcrldir</c>, however, a certificate is
+/// rejected if its issuer has no CRL, even if the directory is empty or missing.
 /// </remarks>
 internal sealed partial class RevocationLists
 {
@@ -18,7 +21,7 @@ internal sealed partial class RevocationLists
 
     private RevocationLists(List<RevocationList> lists, string source) => (_lists, _source) = (lists, source);
 
-    /// <summary>Null: nobody asks for any.</summary>
+    /// <summary>Returns null if revocation is not to be checked.</summary>
     public static RevocationLists? Load(string? file, string? directory)
     {
         var fromFile = file is null ? [] : Read(file);
@@ -30,9 +33,11 @@ internal sealed partial class RevocationLists
         return new([.. fromFile, .. Hashed(directory).SelectMany(Read)], $"sslcrldir ({directory})");
     }
 
-    /// <summary>Each certificate needs a list of its issuer that is genuine, in force, and does not name it.</summary>
-    /// <param name="chain">The server's, then the issuer of each.</param>
-    /// <returns>Null when there is none.</returns>
+    /// <summary>
+    /// Checks that each certificate's issuer has an authentic, unexpired CRL that does not revoke the certificate.
+    /// </summary>
+    /// <param name="chain">The server's certificate, followed by its issuers.</param>
+    /// <returns>The reason for rejection, or null if the chain is acceptable.</returns>
     public string? Objection(X509Certificate2[] chain)
     {
         for (var i = 0; i < chain.Length; i++)
@@ -41,24 +46,27 @@ internal sealed partial class RevocationLists
             var lists = _lists.Where(list => list.IsFrom(issuer)).ToList();
             if (lists.Count == 0)
             {
-                return $"{_source} holds no list of {issuer.Subject}, so whether {certificate.Subject} was revoked is not known";
+                return $"{_source} has no CRL of {issuer.Subject}, so {certificate.Subject} cannot be checked";
             }
 
             if (lists.Exists(list => list.Names(certificate)))
             {
-                return $"the certificate of {certificate.Subject} was revoked, by {_source}";
+                return $"the certificate of {certificate.Subject} was revoked, according to {_source}";
             }
 
             if (lists.TrueForAll(list => list.NextUpdate < DateTimeOffset.UtcNow))
             {
-                return $"the list of {issuer.Subject} in {_source} was to be replaced by {lists.Max(list => list.NextUpdate):u}";
+                return $"the CRL of {issuer.Subject} in {_source} expired at {lists.Max(list => list.NextUpdate):u}";
             }
         }
 
         return null;
     }
 
-    /// <summary>Other files may be there (a README, certificates, files that are being written). OpenSSL reads only files with these names.</summary>
+    /// <summary>
+    /// Lists only the files with hashed names, as OpenSSL does. The directory may also contain certificates or
+    /// temporary files.
+    /// </summary>
     private static IEnumerable<string> Hashed(string directory)
     {
         try
@@ -67,11 +75,13 @@ internal sealed partial class RevocationLists
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return []; // as if it were empty
+            return []; // Treat an unreadable directory as empty.
         }
     }
 
-    /// <summary>All lists of a file; none of one that cannot be read or holds something else.</summary>
+    /// <summary>
+    /// Returns all CRLs in a PEM file. The result is empty if the file is unreadable or contains none.
+    /// </summary>
     private static List<RevocationList> Read(string path)
     {
         var lists = new List<RevocationList>();

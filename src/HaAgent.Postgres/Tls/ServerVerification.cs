@@ -5,12 +5,15 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace HaAgent.Postgres.Tls;
 
-/// <summary>Checks the certificate of a PostgreSQL server as libpq does with the same options.</summary>
+/// <summary>Verifies the certificate of a PostgreSQL server as libpq does with the same options.</summary>
 /// <remarks>
-/// PostgreSQL documentation, "SSL Support" of libpq. Files are read with each connection, so that new ones count at once.
+/// See "SSL Support" in the libpq chapter of the PostgreSQL manual. The files are read for each connection, so
+/// replacements take effect immediately.
 /// </remarks>
-/// <param name="RootFile"><c>sslrootcert</c>; <c>system</c>: whom the operating system trusts.</param>
-/// <param name="ChecksName"><c>verify-full</c>.</param>
+/// <param name="RootFile">
+/// The value of <c>sslrootcert</c>. <c>system</c> selects the operating system's trust store.
+/// </param>
+/// <param name="ChecksName">Whether the host name is verified, as with <c>verify-full</c>.</param>
 internal sealed record ServerVerification(
     string RootFile,
     bool ChecksName,
@@ -26,25 +29,28 @@ internal sealed record ServerVerification(
         ".postgresql"
     );
 
-    /// <summary>Null: whom the operating system trusts.</summary>
+    /// <summary>The file with the trusted CA certificates, or null to use the operating system's trust store.</summary>
     public string? AuthoritiesFile => RootFile == WhomTheSystemTrusts ? null : RootFile;
 
-    /// <summary>Null: every server is accepted. If there are root certificates, <c>require</c> uses them too.</summary>
-    /// <param name="options">By libpq's names.</param>
+    /// <summary>
+    /// Returns null if any certificate is accepted. As in libpq, <c>require</c> verifies the certificate if root
+    /// certificates exist.
+    /// </summary>
+    /// <param name="options">The connection options, by libpq keyword.</param>
     public static ServerVerification? For(IReadOnlyDictionary<string, string> options)
     {
         var mode = options.GetValueOrDefault("sslmode");
         var root = options.GetValueOrDefault("sslrootcert") ?? Path.Combine(Home, "root.crt");
-        if (
-            mode is not ("verify-ca" or "verify-full")
-            && !(mode == "require" && (root == WhomTheSystemTrusts || File.Exists(root)))
-        )
+        var isVerifying =
+            mode is "verify-ca" or "verify-full"
+            || (mode == "require" && (root == WhomTheSystemTrusts || File.Exists(root)));
+        if (!isVerifying)
         {
             return null;
         }
 
         var (file, directory) = (options.GetValueOrDefault("sslcrl"), options.GetValueOrDefault("sslcrldir"));
-        return new(
+        return new ServerVerification(
             root,
             mode == "verify-full" || root == WhomTheSystemTrusts,
             file is null && directory is null ? Path.Combine(Home, "root.crl") : file,
@@ -52,17 +58,20 @@ internal sealed record ServerVerification(
         );
     }
 
-    /// <summary>For <see cref="SslClientAuthenticationOptions.RemoteCertificateValidationCallback"/>.</summary>
-    /// <exception cref="AuthenticationException">It is not to be trusted, and why.</exception>
+    /// <summary>Implements <see cref="SslClientAuthenticationOptions.RemoteCertificateValidationCallback"/>.</summary>
+    /// <exception cref="AuthenticationException">
+    /// The certificate is not trusted. The message gives the reason.
+    /// </exception>
     public bool Accepts(string host, X509Certificate? shown, X509Chain? sent)
     {
         if (shown is not X509Certificate2 certificate)
         {
-            throw new AuthenticationException("the server showed no certificate");
+            throw new AuthenticationException("the server presented no certificate");
         }
 
         using var chain = new X509Chain();
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck; // revoked certificates are checked below, with local lists only
+        // Revocation is checked below, against local CRLs only.
+        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ServerAuthentication));
         if (sent is not null)
@@ -79,7 +88,7 @@ internal sealed record ServerVerification(
         if (!chain.Build(certificate))
         {
             throw new AuthenticationException(
-                $"the server's certificate ({certificate.Subject}) is not one that sslrootcert ({RootFile}) vouches for: "
+                $"the server's certificate ({certificate.Subject}) is not trusted by sslrootcert ({RootFile}): "
                     + string.Join(", ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()))
             );
         }
@@ -87,7 +96,7 @@ internal sealed record ServerVerification(
         if (ChecksName && !certificate.MatchesHostname(host))
         {
             throw new AuthenticationException(
-                $"the server's certificate ({certificate.Subject}) is not for the host {host}, as sslmode verify-full demands"
+                $"the server's certificate ({certificate.Subject}) is not for the host {host}, as sslmode verify-full requires"
             );
         }
 
@@ -116,6 +125,6 @@ internal sealed record ServerVerification(
 
         return authorities.Count > 0
             ? authorities
-            : throw new AuthenticationException($"sslrootcert ({file}) holds no certificate in PEM form");
+            : throw new AuthenticationException($"sslrootcert ({file}) contains no certificate in PEM format");
     }
 }
