@@ -122,7 +122,8 @@ internal sealed class PostmasterStart(
     {
         if (context.RewindMarker.Exists)
         {
-            return $"a rewind or a removal of {context.DataDirectory} was interrupted ({context.RewindMarker.Location}): the member must be reinitialized";
+            return $"a rewind or a removal of {context.DataDirectory} was interrupted "
+                + $"({context.RewindMarker.Location}): the member must be reinitialized";
         }
 
         foreach (var linked in LinkedFolder.Of(context.DataDirectory))

@@ -8,7 +8,9 @@ using Npgsql;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Collects a <see cref="SourceSurvey"/> for a standby leader.</summary>
+/// <summary>
+/// Queries the source cluster and the local WAL of a standby leader, to determine whether a promotion would lose data.
+/// </summary>
 internal sealed class SourceSurveyor(ServerContext context, Observer observer)
 {
     /// <summary>Larger than a checkpoint record plus a page header.</summary>

@@ -9,7 +9,10 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Near its end, when most files are there: nothing is started from them, and the next try works.</summary>
+/// <summary>
+/// Interrupts a base backup when most files have been copied. No server may start from them, and the next attempt must
+/// succeed.
+/// </summary>
 public class A_base_backup_that_was_interrupted
 {
     [Fact]
@@ -20,7 +23,7 @@ public class A_base_backup_that_was_interrupted
         var copying = b.Server.CloneAsync(new(a.Upstream), TestServer.Stop);
         await NearItsEndAsync(b);
         var tools = ToolsOf(b);
-        Assert.Equal(2, tools.Count); // the second one receives WAL
+        Assert.Equal(2, tools.Count); // The second process streams WAL.
         Send(tools.Min(), PidFd.SigKill);
 
         await Eventually.HoldsAsync(
@@ -65,14 +68,15 @@ public class A_base_backup_that_was_interrupted
             () => b.Server.Latest.Directory is DataDirectory.Empty,
             TestServer.Stop
         );
-        Assert.Empty(Directory.EnumerateFileSystemEntries(to)); // pg_basebackup leaves it full, and then refuses it
+        // pg_basebackup leaves files there, and would then reject the directory.
+        Assert.Empty(Directory.EnumerateFileSystemEntries(to));
         await a.StartAsync(asPrimary: true);
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
         await b.StartAsync(asPrimary: false, a.Upstream);
         Assert.Equal("1", await b.AskAsync("SELECT x FROM in_one"));
     }
 
-    /// <summary>Its tool goes on alone, and the next agent finds it.</summary>
+    /// <summary>pg_basebackup keeps running after the agent dies, and the next agent must find it.</summary>
     [Fact]
     public async Task By_the_end_of_the_agent_is_ended_and_made_again()
     {
@@ -111,7 +115,7 @@ public class A_base_backup_that_was_interrupted
         await b.StartAsync(asPrimary: false, a.Upstream);
     }
 
-    /// <summary>The agent has ended before it could clear away what was copied.</summary>
+    /// <summary>The agent exits before it can remove the copied files.</summary>
     [Fact]
     public async Task Leaves_tablespaces_that_the_next_agent_empties_and_no_others()
     {
@@ -149,7 +153,10 @@ public class A_base_backup_that_was_interrupted
             )
         );
 
-    /// <summary>A host that is lost says nothing. By the kernel's own settings a connection to it lasts two hours.</summary>
+    /// <summary>
+    /// A lost host sends no reset. With the kernel's default settings, a connection to it would stay open for two
+    /// hours.
+    /// </summary>
     [Fact]
     public async Task Is_noticed_soon_when_the_leaders_host_is_gone()
     {
@@ -169,10 +176,11 @@ public class A_base_backup_that_was_interrupted
         Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
     }
 
-    /// <summary>When the kernel will next ask whether the server at this port is there, for each connection of a client.</summary>
+    /// <summary>Returns the time until the next TCP keepalive probe, for each client connection to this port.</summary>
     private static List<TimeSpan> KeepAliveTimers(int port)
     {
-        const string KeepAlive = "02"; // proc(5), /proc/net/tcp: the sixth field is timer:hundredths of a second
+        // In /proc/net/tcp, the sixth field is timer:hundredths of a second (proc(5)).
+        const string KeepAlive = "02";
         return
         [
             .. File.ReadLines("/proc/net/tcp")
@@ -192,7 +200,7 @@ public class A_base_backup_that_was_interrupted
             new JsonObject { ["checkpoint"] = "fast" }
         );
 
-    /// <summary>The last database is being copied; of what follows the control file is the last.</summary>
+    /// <summary>Waits until the last database is being copied. The control file is copied later.</summary>
     private static Task NearItsEndAsync(TestServer copy) =>
         Eventually.HoldsAsync(
             "most of it is copied",

@@ -20,7 +20,7 @@ public class A_cluster_from_a_backup
         TestServer.Succeeds(await b.Server.InitializeAsync(TestServer.Stop));
         Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
         await Eventually.HoldsAsync(
-            "half a cluster does not look complete",
+            "the incomplete cluster is marked as unfinished",
             TestServer.Soon,
             () => b.Server.Latest.Directory is DataDirectory.Initialized { Unfinished: true },
             TestServer.Stop
@@ -28,14 +28,15 @@ public class A_cluster_from_a_backup
         await b.StartAsync(asPrimary: true);
         TestServer.Succeeds(await b.Server.FinishInitializeAsync(TestServer.Stop));
 
-        Assert.Equal("before", await b.AskAsync("SELECT string_agg(x, ' ') FROM t", password: "of its own"));
+        Assert.Equal("before", await b.AskAsync("SELECT string_agg(x, ' ') FROM t", password: "new password"));
         Assert.Equal(2u, (await b.ProbeAsync()).Timeline.Value);
         Assert.Equal(
             ["--scope=demo", $"--datadir={b.Options.DataDirectory}", "--retries=3"],
-            await File.ReadAllLinesAsync(Path.Combine(a.Folder, "restore.words"), TestServer.Stop)
+            await File.ReadAllLinesAsync(Path.Combine(a.Folder, "restore.args"), TestServer.Stop)
         );
-        Assert.Equal("f", await File.ReadAllTextAsync(Path.Combine(a.Folder, "post.recovery"), TestServer.Stop)); // the script came after the promotion
-        Assert.DoesNotContain("of its own", b.Log.ToString(), StringComparison.Ordinal);
+        // post_bootstrap ran after the promotion.
+        Assert.Equal("f", await File.ReadAllTextAsync(Path.Combine(a.Folder, "post.recovery"), TestServer.Stop));
+        Assert.DoesNotContain("new password", b.Log.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -56,7 +57,7 @@ public class A_cluster_from_a_backup
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "What it had made is removed. Correct bootstrap.restore",
+            "The incomplete data directory was removed. Correct bootstrap.restore",
             result.Detail,
             StringComparison.Ordinal
         );
@@ -72,7 +73,7 @@ public class A_cluster_from_a_backup
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(TestServer.Stop);
         var making = b.Server.InitializeAsync(enough.Token);
         await Eventually.HoldsAsync(
-            "WAL is asked for",
+            "restore_command is running",
             TestServer.Soon,
             () => File.Exists(Path.Combine(a.Folder, "asked")),
             TestServer.Stop
@@ -101,7 +102,7 @@ public class A_cluster_from_a_backup
             result.Detail,
             StringComparison.Ordinal
         );
-        Assert.False(File.Exists(Path.Combine(a.Folder, "restore.words")));
+        Assert.False(File.Exists(Path.Combine(a.Folder, "restore.args")));
     }
 
     [Fact]
@@ -118,10 +119,10 @@ public class A_cluster_from_a_backup
         TestServer.Succeeds(await b.Server.InitializeAsync(TestServer.Stop));
         await b.StartAsync(asPrimary: true);
 
-        Assert.Equal("all", await b.AskAsync("SELECT x FROM t", password: "of its own"));
+        Assert.Equal("all", await b.AskAsync("SELECT x FROM t", password: "new password"));
     }
 
-    /// <summary>A primary that archives into a folder, with a base backup in another one.</summary>
+    /// <summary>Starts a primary with a WAL archive, and takes a base backup of it.</summary>
     private static async Task<TestServer> ArchivingAsync()
     {
         var a = await TestServer.PrimaryAsync(change: configuration =>
@@ -138,7 +139,8 @@ public class A_cluster_from_a_backup
         return a;
     }
 
-    /// <returns>The name of the point between two rows. Both are in the archive.</returns>
+    /// <summary>Inserts a row before and a row after a restore point, and archives both.</summary>
+    /// <returns>The name of the restore point.</returns>
     private static async Task<string> WriteAroundTargetAsync(TestServer a)
     {
         await a.AskAsync("INSERT INTO t VALUES ('before')");
@@ -161,7 +163,7 @@ public class A_cluster_from_a_backup
     ) => TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
         {
             var directory = (string)configuration["postgresql"]!["data_dir"]!;
-            configuration["postgresql"]!["authentication"]!["superuser"]!["password"] = "of its own";
+            configuration["postgresql"]!["authentication"]!["superuser"]!["password"] = "new password";
             var source =
                 $"SOURCE=\"host='{a.Folder}' port={a.Options.Port} user=postgres "
                 + $"password='{a.Options.Superuser.Password}'\"";
@@ -174,7 +176,7 @@ public class A_cluster_from_a_backup
                         a.Folder,
                         "restore",
                         directory,
-                        $"{source}\nprintf '%s\\n' \"$@\" >\"$0.words\"\n{script}"
+                        $"{source}\nprintf '%s\\n' \"$@\" >\"$0.args\"\n{script}"
                     ),
                     ["retries"] = 3,
                     ["recovery_conf"] = recovery,

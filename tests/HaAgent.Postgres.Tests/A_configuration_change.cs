@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Server;
 using HaAgent.Testing;
+using static HaAgent.Postgres.Tests.PostgresTestConfig;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -10,14 +11,14 @@ public class A_configuration_change
     public async Task Is_reloaded_and_what_needs_a_restart_is_told()
     {
         await using var a = await TestServer.PrimaryAsync();
-        var before = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var before = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
         Assert.Equal((true, false), (before.Done, before.Reloaded));
 
         a.Server.Configure(
             a.Options,
-            Parameters(("work_mem", "9MB"), ("max_connections", "130"), ("wal_buffers", "2MB"))
+            WithParameters(("work_mem", "9MB"), ("max_connections", "130"), ("wal_buffers", "2MB"))
         );
-        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
 
         Assert.True(applied.Done, applied.Detail);
         Assert.True(applied.Reloaded);
@@ -26,31 +27,36 @@ public class A_configuration_change
         Assert.Contains(applied.PendingRestart, pending => pending.Name == "wal_buffers" && pending.NewValue == "2MB");
         Assert.Equal(2, applied.PendingRestart.Length);
 
-        var again = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var again = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
         Assert.False(again.Reloaded);
         Assert.Equal(2, again.PendingRestart.Length);
-        Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: true), TestServer.Stop)).Reloaded);
+        Assert.True(
+            (await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: true), TestServer.Stop)).Reloaded
+        );
 
         await a.StopAsync();
         await a.StartAsync(asPrimary: true);
         Assert.Equal("130", await a.AskAsync("SHOW max_connections"));
         Assert.Empty(
-            (await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop)).PendingRestart
+            (
+                await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop)
+            ).PendingRestart
         );
     }
 
     [Fact]
     public async Task That_waits_for_a_restart_is_told_in_units_for_people_whoever_made_it()
     {
-        await using var a = await TestServer.PrimaryAsync(dynamicConfig: Parameters(("wal_buffers", "2MB")));
+        await using var a = await TestServer.PrimaryAsync(dynamicConfig: WithParameters(("wal_buffers", "2MB")));
         a.Server.Configure(
             a.Options,
-            Parameters(("max_files_per_process", "2000"), ("track_activity_query_size", "2048"))
+            WithParameters(("max_files_per_process", "2000"), ("track_activity_query_size", "2048"))
         );
         await a.AskAsync("ALTER SYSTEM SET shared_buffers = '40960kB'");
-        await a.AskAsync("ALTER SYSTEM SET max_connections = 300"); // without effect: the cluster's configuration gives it to each start
+        // This has no effect, because the agent passes max_connections on the command line.
+        await a.AskAsync("ALTER SYSTEM SET max_connections = 300");
 
-        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
 
         Assert.Equal(
             [
@@ -72,7 +78,7 @@ public class A_configuration_change
         TestServer.Succeeds(await b.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("c")], TestServer.Stop));
         await a.AskAsync("ALTER ROLE postgres PASSWORD 'changed'");
         await Eventually.HoldsAsync(
-            "c does not let us in",
+            "c rejects the agent's login",
             TestServer.Soon,
             async () => !(await FollowAsync(a)).Done,
             TestServer.Stop
@@ -81,7 +87,7 @@ public class A_configuration_change
 
         await a.AskAsync("ALTER ROLE postgres PASSWORD 'super secret'", password: "changed");
         await Eventually.HoldsAsync(
-            "c lets us in again",
+            "c accepts the agent's login again",
             TestServer.Soon,
             async () => (await FollowAsync(b)).Done,
             TestServer.Stop
@@ -106,8 +112,8 @@ public class A_configuration_change
         section["pgpass"] = "/nowhere/pgpass";
 
         var options = PostgresOptions.Read(changed, "another", "another");
-        a.Server.Configure(options, Parameters(("maintenance_work_mem", "65MB")));
-        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        a.Server.Configure(options, WithParameters(("maintenance_work_mem", "65MB")));
+        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
 
         Assert.True(applied.Reloaded, applied.Detail);
         Assert.Equal("11MB", await a.AskAsync("SHOW work_mem"));
@@ -186,27 +192,16 @@ public class A_configuration_change
 
         var failed = await a.Server.ChangeSlotsAsync(
             [
-                new SlotChange.Drop("not there"),
-                new SlotChange.Advance("nobody", target),
+                new SlotChange.Drop("invalid name"),
+                new SlotChange.Advance("missing", target),
                 new SlotChange.Drop("b"),
                 new SlotChange.Drop("b"),
             ],
             TestServer.Stop
         );
         Assert.False(failed.Done);
-        Assert.Contains("not there", failed.Detail, StringComparison.Ordinal);
-        Assert.Contains("nobody", failed.Detail, StringComparison.Ordinal);
+        Assert.Contains("invalid name", failed.Detail, StringComparison.Ordinal);
+        Assert.Contains("missing", failed.Detail, StringComparison.Ordinal);
         Assert.Empty((await a.ProbeAsync()).Slots);
     }
-
-    internal static JsonObject Parameters(params (string Name, string Value)[] parameters) =>
-        new()
-        {
-            ["postgresql"] = new JsonObject
-            {
-                ["parameters"] = new JsonObject(
-                    parameters.Select(pair => KeyValuePair.Create(pair.Name, (JsonNode?)pair.Value))
-                ),
-            },
-        };
 }

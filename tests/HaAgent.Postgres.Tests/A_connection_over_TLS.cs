@@ -6,7 +6,10 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>The agent's own connections take and refuse what libpq does with the same options: replication uses that.</summary>
+/// <summary>
+/// The agent's connections must accept and reject the same servers as libpq, which replication uses with the same
+/// options.
+/// </summary>
 public sealed class A_connection_over_TLS
 {
     [Fact]
@@ -25,23 +28,12 @@ public sealed class A_connection_over_TLS
                 "hostssl all all 127.0.0.1/32 scram-sha-256"
             );
         });
-        var good = await authority.ListDirectoryAsync("good", revokes: false);
-        await File.WriteAllTextAsync(
-            Path.Combine(good, "README"),
-            "Lists of revoked certificates are copied here each night.",
-            TestServer.Stop
-        );
-        await File.WriteAllTextAsync(
-            Path.Combine(good, "0badcafe.r0"),
-            "-----BEGIN X509 CRL-----\nnone\n",
-            TestServer.Stop
-        );
-        File.Copy(certificate, Path.Combine(good, "ca.pem"));
-        Directory.CreateDirectory(Path.Combine(good, "12345678.r1"));
+        var good = await CreateCrlDirectoryWithOtherFilesAsync(authority, certificate);
         var revoked = await authority.ListDirectoryAsync("revoked", revokes: true);
         var foreign = await another.ListDirectoryAsync("foreign", revokes: false);
         var empty = Directory.CreateDirectory(Path.Combine(a.Folder, "empty")).FullName;
-        (bool IsMade, (string, string)[] Options)[] cases =
+        var revokedFile = Directory.GetFiles(revoked).Single();
+        (bool ShouldConnect, (string, string)[] Options)[] cases =
         [
             (true, []),
             (true, [("sslmode", "require")]),
@@ -57,21 +49,14 @@ public sealed class A_connection_over_TLS
             (false, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrldir", empty)]),
             (false, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrldir", "/not/there")]),
             (true, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrl", "/not/there")]),
-            (
-                false,
-                [
-                    ("sslmode", "verify-ca"),
-                    ("sslrootcert", authority.File),
-                    ("sslcrl", Directory.GetFiles(revoked).Single()),
-                ]
-            ),
+            (false, [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrl", revokedFile)]),
             (true, [("sslmode", "require"), ("sslrootcert", authority.File), ("channel_binding", "require")]),
         ];
         foreach (var (isMade, options) in cases)
         {
             if (PostgresInstallation.Major < 14 && options.Any(option => option.Item1 == "sslcrldir"))
             {
-                continue; // libpq does not know it yet
+                continue; // libpq supports sslcrldir only since version 14.
             }
 
             var words = string.Join(' ', options.Select(option => $"{option.Item1}={option.Item2}"));
@@ -81,7 +66,7 @@ public sealed class A_connection_over_TLS
             Assert.True(isMade == own is null, $"the agent, {words}: {own}");
         }
 
-        // Nobody speaks TLS on a socket.
+        // TLS is never used on a Unix socket.
         Assert.Null(
             await OpenAsync(server, [("sslmode", "verify-full"), ("sslrootcert", authority.File)], useSocket: true)
         );
@@ -110,10 +95,10 @@ public sealed class A_connection_over_TLS
             [("sslmode", "verify-ca"), ("sslrootcert", authority.File), ("sslcrldir", "/not/there")],
             useSocket: false
         );
-        Assert.Contains("sslcrldir (/not/there) holds no list of CN=our", list, StringComparison.Ordinal);
+        Assert.Contains("sslcrldir (/not/there) has no CRL of CN=our", list, StringComparison.Ordinal);
     }
 
-    /// <summary>A password of a key is as secret as one of a user: no command line may show it.</summary>
+    /// <summary>The key is encrypted, and its password must reach libpq without appearing on a command line.</summary>
     [Fact]
     public async Task With_a_client_certificate_feeds_a_replica()
     {
@@ -163,10 +148,24 @@ public sealed class A_connection_over_TLS
         }
     }
 
+    private static async Task<string> CreateCrlDirectoryWithOtherFilesAsync(TestAuthority authority, string certificate)
+    {
+        var directory = await authority.ListDirectoryAsync("good", revokes: false);
+        await File.WriteAllTextAsync(Path.Combine(directory, "README"), "CRLs are copied here.", TestServer.Stop);
+        await File.WriteAllTextAsync(
+            Path.Combine(directory, "0badcafe.r0"),
+            "-----BEGIN X509 CRL-----\nnone\n",
+            TestServer.Stop
+        );
+        File.Copy(certificate, Path.Combine(directory, "ca.pem"));
+        Directory.CreateDirectory(Path.Combine(directory, "12345678.r1"));
+        return directory;
+    }
+
     private static async Task<string?> AwaitedStateAsync(TestServer server)
     {
         await Testing.Eventually.HoldsAsync(
-            "it streams",
+            "the replica is streaming",
             TestServer.Soon,
             async () => (await server.ProbeAsync()).ReplicationState == "streaming",
             TestServer.Stop
@@ -191,7 +190,7 @@ public sealed class A_connection_over_TLS
             TestServer.Stop
         );
 
-    /// <returns>Why not; null when it was made.</returns>
+    /// <returns>The error message, or null if the connection succeeded.</returns>
     private static async Task<string?> OpenAsync(
         TestServer server,
         (string Name, string Value)[] options,

@@ -12,7 +12,7 @@ public class A_connection_string
     [Fact]
     public void Is_written_in_one_order_with_special_characters_escaped_and_without_the_password()
     {
-        var local = Awkward_values.Minimal();
+        var local = PostgresTestConfig.CreateMinimal();
         local["postgresql"]!["authentication"] = new JsonObject
         {
             ["replication"] = new JsonObject
@@ -48,8 +48,8 @@ public class A_connection_string
 
     [Theory]
     [InlineData("direct", "require", 170000, "direct")]
-    [InlineData("direct", "require", 160000, null)] // a server or a library before 17 does not know it
-    [InlineData("direct", "prefer", 170000, null)] // nor does a later one take it so
+    [InlineData("direct", "require", 160000, null)] // libpq before version 17 does not know the keyword.
+    [InlineData("direct", "prefer", 170000, null)] // libpq rejects direct negotiation with sslmode=prefer.
     [InlineData("postgres", "prefer", 170000, "postgres")]
     public void Begins_directly_only_where_libpq_can(string negotiation, string mode, int version, string? written)
     {
@@ -91,7 +91,7 @@ public class A_connection_string
 
     private static UserCredentials User(params (string Key, string Value)[] options)
     {
-        var local = Awkward_values.Minimal();
+        var local = PostgresTestConfig.CreateMinimal();
         local["postgresql"]!["authentication"] = new JsonObject
         {
             ["replication"] = new JsonObject(

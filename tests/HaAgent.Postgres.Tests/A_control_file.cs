@@ -8,7 +8,7 @@ namespace HaAgent.Postgres.Tests;
 
 public class A_control_file
 {
-    /// <summary>As <c>pg_controldata</c> shows them.</summary>
+    /// <summary>The version numbers are those that <c>pg_controldata</c> prints.</summary>
     [Theory]
     [InlineData(1300)] // PostgreSQL 13 to 16
     [InlineData(1700)]

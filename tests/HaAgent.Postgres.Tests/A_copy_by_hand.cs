@@ -5,7 +5,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>A data directory that somebody has copied or restored, with all that was in it.</summary>
+/// <summary>
+/// A data directory that the operator has copied or restored, including its lock files and recovery settings.
+/// </summary>
 public class A_copy_by_hand
 {
     private const string Recovery = """
@@ -37,7 +39,7 @@ public class A_copy_by_hand
 
         await a.AskAsync("CREATE TABLE t AS SELECT 1 AS x");
         await Eventually.HoldsAsync(
-            "it streams and has the new table",
+            "b is streaming and has the new table",
             TestServer.Soon,
             async () =>
                 (await b.ProbeAsync()) is { InRecovery: true, ReplicationState: "streaming" } sql
@@ -46,13 +48,15 @@ public class A_copy_by_hand
         );
         Assert.Equal("1", await b.AskAsync("SELECT x FROM t"));
 
-        // Told to follow nobody, it does not fall back on what the file says.
+        // Without an upstream, the server must not fall back to the settings in the file.
         await b.StopAsync();
         await b.StartAsync(asPrimary: false);
         Assert.Equal("", await b.AskAsync("SHOW primary_conninfo") + await b.AskAsync("SHOW primary_slot_name"));
     }
 
-    /// <summary>It may have been copied from a server that ran, or a reboot has given the number to another program.</summary>
+    /// <summary>
+    /// The files may have been copied from a running server, or the PID may have been reused after a reboot.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -6,7 +6,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>PostgreSQL cannot make a slot that begins in the past: so its file is copied from the primary.</summary>
+/// <summary>
+/// PostgreSQL cannot create a slot at a past LSN, so the agent copies the slot's state file from the primary.
+/// </summary>
 public class A_copy_of_a_logical_slot
 {
     private static readonly PermanentSlot Reports = new("reports", "postgres", "pgoutput");
@@ -34,11 +36,13 @@ public class A_copy_of_a_logical_slot
         );
         Assert.Equal("", asked.Detail);
         Assert.Equal(("reports", ""), (Assert.Single(asked.Slots).Name, asked.Slots[0].Objection));
-        Assert.False((await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Stop)).Done); // a server runs
+        // The copy fails while the server is running.
+        Assert.False((await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Stop)).Done);
 
         await replica.StopAsync();
         TestServer.Succeeds(await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Stop));
-        TestServer.Succeeds(await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Stop)); // in place of the first
+        // A second copy replaces the first.
+        TestServer.Succeeds(await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Stop));
         await replica.StartAsync(asPrimary: false, primary.Upstream);
         Assert.True(Assert.Single((await replica.ProbeAsync()).Slots).Is(Reports));
 
@@ -72,7 +76,7 @@ public class A_copy_of_a_logical_slot
         );
     }
 
-    /// <summary>PostgreSQL would not start with it, or would not find the WAL that it needs.</summary>
+    /// <summary>PostgreSQL would not start with the slot, or would not find the slot's WAL.</summary>
     [Fact]
     public async Task Is_refused_where_the_server_could_not_use_it()
     {
@@ -83,7 +87,8 @@ public class A_copy_of_a_logical_slot
                 TestServer.Stop
             )
         );
-        await using var replica = await primary.ReplicaAsync("b", dynamicConfig: Configuration()); // a base backup begins with a WAL file of its own
+        // A base backup starts in a new WAL segment, so the replica lacks the slot's WAL.
+        await using var replica = await primary.ReplicaAsync("b", dynamicConfig: Configuration());
         Assert.Equal("", await ObjectionAsync()); // the primary has the WAL
         var segment = await primary.AskAsync(
             "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'"
@@ -114,7 +119,7 @@ public class A_copy_of_a_logical_slot
         await replica.AskAsync("ALTER SYSTEM SET dynamic_library_path = '/nowhere'");
         await replica.AskAsync("SELECT pg_reload_conf()");
         await Eventually.HoldsAsync(
-            "the replica objects, and names the plugin",
+            "the replica rejects the copy and names the plugin",
             TestServer.Soon,
             async () =>
                 (await replica.Server.AskSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Stop))
@@ -128,7 +133,10 @@ public class A_copy_of_a_logical_slot
         JsonNode
             .Parse(
                 """
-                {"slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}}, "postgresql": {"parameters": {"wal_level": "logical"}}}
+                {
+                  "slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}},
+                  "postgresql": {"parameters": {"wal_level": "logical"}}
+                }
                 """
             )!
             .AsObject();

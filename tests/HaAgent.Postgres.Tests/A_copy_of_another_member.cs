@@ -3,7 +3,10 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>A base backup or a rewind brings the leader's files. What they say of the leader's machine does not hold here.</summary>
+/// <summary>
+/// A base backup or a rewind copies the leader's configuration files, whose host-specific settings must not apply to
+/// the replica.
+/// </summary>
 public class A_copy_of_another_member
 {
     [Fact]
@@ -13,12 +16,12 @@ public class A_copy_of_another_member
         await using var b = await a.ReplicaAsync("b");
 
         await AssertOwnPlaceAsync(b);
-        Assert.Equal("7s", await b.AskAsync("SHOW deadlock_timeout")); // what is no place came along
+        Assert.Equal("7s", await b.AskAsync("SHOW deadlock_timeout")); // Settings other than paths are kept.
         Assert.Equal("9s", await b.AskAsync("SHOW lock_timeout"));
         Assert.Contains("external_pid_file", b.Log.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>PostgreSQL would not start for want of the file, and name neither the line nor where it came from.</summary>
+    /// <summary>PostgreSQL would fail to start without naming the line that requires the missing file.</summary>
     [Fact]
     public async Task Is_warned_of_certificates_that_lie_elsewhere_and_did_not_come_along()
     {
@@ -104,7 +107,7 @@ public class A_copy_of_another_member
         Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory, "PG_VERSION")));
     }
 
-    /// <summary>As of a server that has been there for long, with files that its DBA wrote.</summary>
+    /// <summary>Starts a leader with manually edited configuration files, as on a long-running server.</summary>
     private static async Task<TestServer> LeaderWithAPlaceOfItsOwnAsync()
     {
         var a = await TestServer.PrimaryAsync();

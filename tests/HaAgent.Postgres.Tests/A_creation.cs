@@ -76,12 +76,12 @@ public class A_creation
         await a.RestartAgentAsync();
         Assert.True(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).Unfinished);
 
-        // Broken off before the control file: nothing is there to lose, and the next attempt clears it.
+        // Without a control file the directory has no usable data, and the next attempt clears it.
         File.Delete(Path.Combine(a.Options.DataDirectory, "global", "pg_control"));
         await a.RestartAgentAsync();
         Assert.IsType<DataDirectory.Empty>(a.Server.Latest.Directory);
 
-        // Without the marker the same directory is somebody's, and is left alone.
+        // Without the marker the files may belong to the operator, so they are not touched.
         File.Delete(a.Options.DataDirectory + ".haagent-creating");
         await a.RestartAgentAsync();
         Assert.IsType<DataDirectory.Foreign>(a.Server.Latest.Directory);
@@ -96,7 +96,7 @@ public class A_creation
         TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop));
         await a.StartAsync(asPrimary: true);
         await Eventually.HoldsAsync(
-            "the directory is known",
+            "the directory is reported as unfinished",
             TestServer.Soon,
             () => a.Server.Latest.Directory is DataDirectory.Initialized { Unfinished: true },
             TestServer.Stop
@@ -131,7 +131,8 @@ public class A_creation
 
         var log = await File.ReadAllTextAsync(a.Options.PostmasterLog, TestServer.Stop);
 
-        Assert.Contains("log_statement", log, StringComparison.Ordinal); // statements do get there
+        // Confirm that statements are logged at all.
+        Assert.Contains("log_statement", log, StringComparison.Ordinal);
         foreach (var user in (UserCredentials[])[a.Options.Superuser, a.Options.Replication, a.Options.Rewind])
         {
             Assert.DoesNotContain(user.Password!, log, StringComparison.Ordinal);

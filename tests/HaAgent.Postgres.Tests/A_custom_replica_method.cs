@@ -10,9 +10,11 @@ namespace HaAgent.Postgres.Tests;
 
 public class A_custom_replica_method
 {
-    /// <summary>Finds out where to and from where, as a program made for Patroni does.</summary>
+    /// <summary>
+    /// A script that parses <c>--datadir</c> and <c>--connstring</c>, as one written for Patroni would.
+    /// </summary>
     private const string Copy = """
-        printf '%s\n' "$@" >"$0.words"
+        printf '%s\n' "$@" >"$0.args"
         for word; do case $word in --datadir=*) to=${word#*=} ;; --connstring=*) from=${word#*=} ;; esac; done
         pg_basebackup --pgdata="$to" --dbname="$from" --no-password --checkpoint=fast
         """;
@@ -38,7 +40,7 @@ public class A_custom_replica_method
             async () => (await b.ProbeAsync()).ReplicationState == "streaming",
             TestServer.Stop
         );
-        var words = await File.ReadAllLinesAsync(Path.Combine(a.Folder, "ours.words"), TestServer.Stop);
+        var words = await File.ReadAllLinesAsync(Path.Combine(a.Folder, "ours.args"), TestServer.Stop);
         Assert.Equal(
             ["--retries=3", "--scope=demo", "--role=replica", $"--datadir={b.Options.DataDirectory}"],
             words[..4]
@@ -59,7 +61,8 @@ public class A_custom_replica_method
             [
                 (
                     "loud",
-                    """mkdir -p "$DIRECTORY"; touch "$DIRECTORY/half"; head -c 20000000 /dev/zero | tr '\0' x; echo 'no such stanza'; exit 3"""
+                    """mkdir -p "$DIRECTORY"; touch "$DIRECTORY/half"; """
+                        + """head -c 20000000 /dev/zero | tr '\0' x; echo 'no such stanza'; exit 3"""
                 ),
                 ("basebackup", ""),
             ]
@@ -73,7 +76,7 @@ public class A_custom_replica_method
         );
         Assert.Contains("exit code 3", line, StringComparison.Ordinal);
         Assert.Contains(
-            "no such stanza. The next of postgresql.create_replica_methods is tried: basebackup",
+            "no such stanza. Trying the next of postgresql.create_replica_methods: basebackup",
             line,
             StringComparison.Ordinal
         );
@@ -96,7 +99,7 @@ public class A_custom_replica_method
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(TestServer.Stop);
         var copying = b.Server.CloneAsync(new(a.Upstream), enough.Token);
         await Eventually.HoldsAsync(
-            "it hangs",
+            "the command hangs",
             TestServer.Soon,
             () => File.Exists(Path.Combine(a.Folder, "hangs.hangs")),
             TestServer.Stop
@@ -134,12 +137,12 @@ public class A_custom_replica_method
 
         Assert.False(result.Done);
         Assert.Contains(
-            "postgresql.nothing: the program ended with exit code 0, but",
+            "postgresql.nothing: the command exited with code 0, but",
             result.Detail,
             StringComparison.Ordinal
         );
         Assert.Contains(
-            "postgresql.another: the program has restored another cluster",
+            "postgresql.another: the command restored another cluster",
             result.Detail,
             StringComparison.Ordinal
         );
@@ -207,7 +210,7 @@ public class A_custom_replica_method
             change?.Invoke(section);
         });
 
-    /// <returns>The path of a new program, quoted for a <c>command</c> setting.</returns>
+    /// <returns>The path of the new script, quoted for a <c>command</c> setting.</returns>
     internal static string Program(string folder, string name, string dataDirectory, string script)
     {
         var path = Path.Combine(folder, name);

@@ -3,7 +3,9 @@ using HaAgent.Postgres.Rejoin;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Right under a directory of root's nothing can be written beside it, and a reboot empties the run directory.</summary>
+/// <summary>
+/// The parent directory is not writable, so marker files go to the run directory, which a reboot empties.
+/// </summary>
 public class A_data_directory_that_is_a_mount_point
 {
     private const UnixFileMode ReadAndEnter = UnixFileMode.UserRead | UnixFileMode.UserExecute;

@@ -59,7 +59,7 @@ public class A_description_of_a_server
     [Theory]
     [InlineData("shop", "shop")]
     [InlineData("", null)]
-    [InlineData("15/main", null)] // the same on each Debian machine: two databases would become one cluster
+    [InlineData("15/main", null)] // Every Debian host has this name, so two databases would become one cluster.
     public void Names_the_cluster_only_as_somebody_named_it(string clusterName, string? scope) =>
         Assert.Equal(
             scope,
@@ -71,7 +71,7 @@ public class A_description_of_a_server
             ).Scope
         );
 
-    /// <summary>What is in <c>bootstrap.dcs</c> goes to etcd, where everybody may read it.</summary>
+    /// <summary><c>bootstrap.dcs</c> is written to etcd, where other users may read it.</summary>
     [Fact]
     public async Task Keeps_the_settings_of_extensions_out_of_the_store()
     {

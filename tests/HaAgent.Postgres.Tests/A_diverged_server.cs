@@ -3,6 +3,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
+using static HaAgent.Postgres.Tests.Histories;
 
 namespace HaAgent.Postgres.Tests;
 
@@ -15,7 +16,7 @@ public class A_diverged_server
         await using var b = await a.ReplicaAsync("b");
         await ShareARowAsync(a, b);
         await PromoteAsync(b);
-        await a.AskAsync("INSERT INTO t VALUES ('lost')"); // a goes on alone
+        await a.AskAsync("INSERT INTO t VALUES ('lost')"); // This write does not reach b.
         await b.AskAsync("INSERT INTO t VALUES ('kept')");
         await a.StopAsync();
 
@@ -42,7 +43,8 @@ public class A_diverged_server
         );
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
         Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
-        Assert.False(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).Damaged); // at once: it decides what comes next
+        // The reading must already be current, because the next decision depends on it.
+        Assert.False(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).Damaged);
         Assert.Equal(
             own,
             await File.ReadAllTextAsync(Path.Combine(a.Options.DataDirectory, "postgresql.base.conf"), TestServer.Stop)
@@ -113,7 +115,7 @@ public class A_diverged_server
         await b.StartAsync(asPrimary: false, a.Upstream);
         await b.StopAsync();
 
-        // Its checkpoint is still of the timeline before the promotion: pg_rewind before version 16 looks no further.
+        // The last checkpoint is still on the old timeline, and pg_rewind before version 16 reads only that timeline.
         var control = await b.Server.ReadControlAsync(TestServer.Stop);
         Assert.Equal((1u, 2u), (control!.Checkpoint.Timeline.Value, control.MinimumRecoveryEnd.Timeline.Value));
 
@@ -184,7 +186,10 @@ public class A_diverged_server
         Assert.Equal("shared", await a.AskAsync("SELECT string_agg(x, ',') FROM t"));
     }
 
-    /// <summary>A primary that is lost right after a switch to the next WAL file has not sent all the padding. Old WAL of a recycled file lies there.</summary>
+    /// <summary>
+    /// A primary that is lost right after a segment switch has not sent all the padding. On the standby, that space
+    /// contains old WAL from a recycled segment.
+    /// </summary>
     [Fact]
     public async Task Is_told_by_the_last_records_of_a_WAL_file_and_not_by_its_unused_end()
     {
@@ -254,70 +259,20 @@ public class A_diverged_server
     {
         await using var a = await TestServer.PrimaryAsync();
         var refused = await a.Server.DiscardDataDirectoryAsync(DiscardReason.RewindFailed, TestServer.Stop);
-        Assert.False(refused.Done); // it runs
+        Assert.False(refused.Done); // The server is still running.
         Assert.False((await a.Server.InitializeAsync(TestServer.Stop)).Done);
         await a.StopAsync();
-        // not empty, and not marked as ours to clear
+        // The directory is not empty and has no creation marker.
         Assert.False((await a.Server.InitializeAsync(TestServer.Stop)).Done);
 
         TestServer.Succeeds(await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Stop));
 
-        // it has served: moved aside
+        // The server has accepted connections, so the directory is moved aside.
         Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
         await Eventually.HoldsAsync(
             "the directory is empty",
             TestServer.Soon,
             () => a.Server.Latest.Directory is DataDirectory.Empty,
-            TestServer.Stop
-        );
-    }
-
-    internal static async Task ShareARowAsync(TestServer a, TestServer b)
-    {
-        await a.AskAsync("CREATE TABLE t AS SELECT 'shared' AS x");
-        await Eventually.HoldsAsync(
-            "b has the row",
-            TestServer.Soon,
-            async () => (await b.ProbeAsync()).Replayed >= (await a.ProbeAsync()).Flushed,
-            TestServer.Stop
-        );
-    }
-
-    internal static async Task PromoteAsync(TestServer server, bool checkpoint = true, Timeline next = default)
-    {
-        TestServer.Succeeds(await server.Server.PromoteAsync(next, TestServer.In(5), TestServer.Stop));
-        Assert.True(
-            await server.Server.WaitForControlStateAsync(
-                [ControlState.InProduction],
-                TestServer.In(20),
-                TestServer.Stop
-            )
-        );
-        if (checkpoint)
-        {
-            TestServer.Succeeds(await server.Server.CheckpointAsync(TestServer.Soon, TestServer.Stop));
-        }
-    }
-
-    internal static async Task FollowAsync(TestServer replica, TestServer leader)
-    {
-        TestServer.Succeeds(
-            await leader.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical(replica.Options.Name)], TestServer.Stop)
-        );
-        await replica.StartAsync(asPrimary: false, leader.Upstream);
-        await Eventually.HoldsAsync(
-            $"{replica.Options.Name} streams from {leader.Options.Name}",
-            TestServer.Soon,
-            async () =>
-                (await leader.ProbeAsync()).WalSenders.Any(sender =>
-                    sender.ApplicationName == replica.Options.Name && sender.State == "streaming"
-                ),
-            TestServer.Stop
-        );
-        await Eventually.HoldsAsync(
-            "it has replayed everything",
-            TestServer.Soon,
-            async () => (await replica.ProbeAsync()).Replayed >= (await leader.ProbeAsync()).Flushed,
             TestServer.Stop
         );
     }

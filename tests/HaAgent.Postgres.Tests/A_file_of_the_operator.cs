@@ -51,14 +51,15 @@ public class A_file_of_the_operator
         var before = files.Select(File.ReadAllText).ToList();
         Configure(a, section =>
         {
-            section["parameters"]!["hba_file"] = "rules.conf"; // relative to the configuration's directory
+            // The path is relative to the configuration directory.
+            section["parameters"]!["hba_file"] = "rules.conf";
             section["parameters"]!["ident_file"] = files[1];
             section["pg_hba"] = new JsonArray("local all all trust");
             section["pg_ident"] = new JsonArray("ours root postgres");
         });
 
         await a.StartAsync(asPrimary: true);
-        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: true), TestServer.Stop);
+        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: true), TestServer.Stop);
 
         Assert.True(applied.Reloaded, applied.Detail);
         Assert.Equal((files[0], files[1]), (await a.AskAsync("SHOW hba_file"), await a.AskAsync("SHOW ident_file")));
@@ -81,7 +82,7 @@ public class A_file_of_the_operator
     internal static async Task ReloadAsync(TestServer server, Action<JsonObject> change)
     {
         Configure(server, change);
-        var applied = await server.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var applied = await server.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
         Assert.True(applied.Reloaded, applied.Detail);
     }
 }

@@ -13,7 +13,8 @@ public class A_hand_over
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
         await SendsAsync(a);
-        await a.AskAsync("CREATE TABLE t()"); // or the switch record of the base backup would come right before
+        // Without this, the base backup's switch record would directly precede the checkpoint.
+        await a.AskAsync("CREATE TABLE t()");
         await a.StopAsync();
 
         var facts = await a.Server.ReadControlAsync(TestServer.Stop);
@@ -43,7 +44,9 @@ public class A_hand_over
         Assert.True((await b.ProbeAsync()).Position >= facts.FinalPosition);
     }
 
-    /// <summary>Whoever waits for the last processes takes a text that stays the same for a command that hangs.</summary>
+    /// <summary>
+    /// The caller treats an unchanged description as a hung archive command, so the text must show progress.
+    /// </summary>
     [Fact]
     public async Task Tells_that_the_archiver_gets_on_also_when_process_titles_do_not()
     {
@@ -53,7 +56,8 @@ public class A_hand_over
             parameters["update_process_title"] = (JsonNode)"off";
             parameters["archive_mode"] = (JsonNode)"on";
             parameters["archive_command"] = (JsonNode)
-                "while ! test -e let-go-%f; do test -e PG_VERSION || exit 1; sleep 0.1; done"; // it ends with its directory
+                // The loop also ends when the data directory is removed.
+                "while ! test -e let-go-%f; do test -e PG_VERSION || exit 1; sleep 0.1; done";
         });
         await a.AskAsync("SELECT pg_switch_wal()");
         await a.AskAsync("SELECT txid_current()");
@@ -86,7 +90,9 @@ public class A_hand_over
             ];
     }
 
-    /// <summary>Without help PostgreSQL waits for <c>wal_sender_timeout</c>, which is a minute, and takes no clients meanwhile.</summary>
+    /// <summary>
+    /// PostgreSQL itself would wait for <c>wal_sender_timeout</c> (one minute) and accept no clients in the meantime.
+    /// </summary>
     [Fact]
     public async Task Does_not_wait_for_a_replica_that_takes_nothing_any_more()
     {
@@ -106,7 +112,7 @@ public class A_hand_over
             await WaitUntilWalSenderIsBlockedAsync(a);
             a.Server.Signal(StopMode.Fast);
             await Eventually.HoldsAsync(
-                "its clients are gone, and it waits for the replica",
+                "the server is waiting only for the replica",
                 TestServer.Soon,
                 async () =>
                     (await a.Server.WhatKeepsAStopAsync(TestServer.In(30), TestServer.Stop)).Contains(
@@ -165,10 +171,10 @@ public class A_hand_over
             .Where(process => process.Title.Contains("walsender", StringComparison.Ordinal))
             .All(process => File.ReadAllText($"/proc/{process.Pid}/stat").Contains(") S ", StringComparison.Ordinal));
 
-    /// <summary>The replica's own word comes too early: it says "streaming" before it has asked for WAL.</summary>
+    /// <summary>Polls the primary, because the replica reports "streaming" before it has requested WAL.</summary>
     private static Task SendsAsync(TestServer primary) =>
         Eventually.HoldsAsync(
-            "it sends WAL to its replica",
+            "the primary is streaming to its replica",
             TestServer.Soon,
             async () => (await primary.ProbeAsync()).WalSenders.Any(sender => sender.State == "streaming"),
             TestServer.Stop

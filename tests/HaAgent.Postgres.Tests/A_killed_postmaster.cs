@@ -8,18 +8,21 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>What a postmaster leaves behind that had no time to end its processes.</summary>
+/// <summary>
+/// The backends of a killed postmaster must not outlive it, because they could still acknowledge commits (S1 in
+/// docs/invariants.md).
+/// </summary>
 public class A_killed_postmaster
 {
     [Fact]
-    public async Task Has_not_ended_before_the_processes_that_outlived_it() // S1
+    public async Task Has_not_ended_before_the_processes_that_outlived_it()
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var source = a.DataSource();
         await using var client = await source.OpenConnectionAsync(TestServer.Stop);
         var left = ProcScan.MembersOf([a.Options.DataDirectory]).FindAll(member => member.IsChild);
         Assert.Contains(left, member => member.Pid == client.ProcessID);
-        left.ForEach(member => Send(member.Pid, PidFd.SigStop)); // from here on no signal but SIGKILL ends them
+        left.ForEach(member => Send(member.Pid, PidFd.SigStop)); // A stopped process reacts only to SIGKILL.
         var leftAtTheEnd = new TaskCompletionSource<List<ProcEntry>>(
             TaskCreationOptions.RunContinuationsAsynchronously
         );
@@ -37,7 +40,7 @@ public class A_killed_postmaster
     }
 
     [Fact]
-    public async Task Takes_a_busy_backend_with_it_that_would_not_notice() // S1
+    public async Task Takes_a_busy_backend_with_it_that_would_not_notice()
     {
         await using var a = await TestServer.PrimaryAsync();
         var running = a.AskAsync("DO $$ BEGIN LOOP END LOOP; END $$");
@@ -56,11 +59,12 @@ public class A_killed_postmaster
         Assert.True(await a.Server.WaitForExitAsync(TestServer.In(20), TestServer.Stop));
         Assert.False(IsThere(a, backend));
         await Assert.ThrowsAnyAsync<NpgsqlException>(() => running);
-        await a.StartAsync(asPrimary: true); // refused while a process of the old server is attached to its memory
+        // The start would fail if an old process were still attached to the shared memory.
+        await a.StartAsync(asPrimary: true);
     }
 
     [Fact]
-    public async Task Takes_a_backend_with_it_that_has_not_even_a_name_yet() // S1
+    public async Task Takes_a_backend_with_it_that_has_not_even_a_name_yet()
     {
         await using var a = await TestServer.PrimaryAsync();
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -75,7 +79,8 @@ public class A_killed_postmaster
             () =>
             {
                 unnamed = Unnamed();
-                return unnamed != 0 && TrySend(unnamed, PidFd.SigStop) && Unnamed() == unnamed; // others are born too, and have their names or end soon
+                // Other new children are also untitled for a moment, so check again after stopping this one.
+                return unnamed != 0 && TrySend(unnamed, PidFd.SigStop) && Unnamed() == unnamed;
             },
             TestServer.Stop
         );
@@ -92,17 +97,18 @@ public class A_killed_postmaster
                 .Pid;
     }
 
-    /// <summary>Or a server that somebody starts at that moment would be taken for what the last one has left.</summary>
+    /// <summary>Otherwise a server that is started at that moment would be killed as an orphan.</summary>
     [Fact]
     public async Task Is_told_from_its_processes_by_having_been_executed()
     {
         await using var a = await TestServer.PrimaryAsync();
         Assert.False(ProcScan.IsFork(a.Pid));
-        Assert.All(ProcScan.ChildrenOf(a.Pid), child => Assert.True(ProcScan.IsFork(child) || !IsThere(a, child))); // some come and go
+        // Some children are short-lived.
+        Assert.All(ProcScan.ChildrenOf(a.Pid), child => Assert.True(ProcScan.IsFork(child) || !IsThere(a, child)));
     }
 
     [Fact]
-    public async Task Is_survived_by_its_processes_only_until_the_next_agent_starts() // S1
+    public async Task Is_survived_by_its_processes_only_until_the_next_agent_starts()
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var source = a.DataSource();
@@ -117,7 +123,7 @@ public class A_killed_postmaster
         {
             Send(postmaster, PidFd.SigKill);
             await Eventually.HoldsAsync(
-                "the postmaster has gone",
+                "the postmaster has exited",
                 TestServer.Soon,
                 () => !IsThere(a, postmaster),
                 TestServer.Stop
@@ -126,7 +132,7 @@ public class A_killed_postmaster
         });
 
         await Eventually.HoldsAsync(
-            "what it left has gone",
+            "the orphaned backends have exited",
             TestServer.Soon,
             () => !left.Exists(member => IsThere(a, member.Pid)),
             TestServer.Stop
@@ -136,7 +142,7 @@ public class A_killed_postmaster
 
     private static bool IsThere(TestServer server, int pid) => ProcScan.IsMember(pid, [server.Options.DataDirectory]);
 
-    private static void Send(int pid, int signal) => Assert.True(TrySend(pid, signal)); // it is there
+    private static void Send(int pid, int signal) => Assert.True(TrySend(pid, signal));
 
     private static bool TrySend(int pid, int signal)
     {

@@ -19,7 +19,7 @@ public sealed class A_list_of_revoked_certificates : IDisposable
         _foreign.Dispose();
     }
 
-    /// <summary>Replication, which asks OpenSSL, goes on with such a list: the agent must not be shut out alone.</summary>
+    /// <summary>Replication uses OpenSSL, which accepts these CRLs, so the agent must accept them too.</summary>
     [Fact]
     public void Counts_however_it_is_signed_unless_the_signature_is_seen_to_be_anothers()
     {
@@ -54,7 +54,7 @@ public sealed class A_list_of_revoked_certificates : IDisposable
         return Assert.IsType<RevocationList>(RevocationList.TryParse(der));
     }
 
-    /// <summary>.NET itself signs with SHA-256 and longer alone.</summary>
+    /// <summary>Needed because the built-in generators support only SHA-256 and stronger hashes.</summary>
     private sealed class Signature(string algorithm, ECDsa key) : X509SignatureGenerator
     {
         public override byte[] GetSignatureAlgorithmIdentifier(HashAlgorithmName hashAlgorithm)

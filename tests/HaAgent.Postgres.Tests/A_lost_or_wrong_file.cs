@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Server;
+using HaAgent.Postgres.Config;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>What DBAs delete or set wrongly, and what must come of it.</summary>
+/// <summary>How the agent handles files that the operator has deleted or misconfigured.</summary>
 public class A_lost_or_wrong_file
 {
     [Fact]
@@ -46,7 +47,12 @@ public class A_lost_or_wrong_file
         configuration["postgresql"]!["parameters"]!["hba_file"] = "/nowhere/pg_hba.conf";
         a.Server.Configure(PostgresOptions.Read(configuration, "demo", "a"), []);
 
-        var result = await a.Server.StartAsync(new(true, null), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+        var result = await a.Server.StartAsync(
+            new(AsPrimary: true, Follow: null),
+            TestServer.In(30),
+            TestServer.Soon,
+            TestServer.Stop
+        );
 
         Assert.Equal(StartOutcome.Failed, result.Outcome);
         Assert.Contains("/nowhere/pg_hba.conf", result.Detail, StringComparison.Ordinal);
@@ -59,13 +65,13 @@ public class A_lost_or_wrong_file
             configuration["bootstrap"]!["initdb"] = new JsonArray(new JsonObject { ["locale"] = "xx_XX.UTF-8" })
         );
         var data = Directory.CreateDirectory(a.Options.DataDirectory).FullName;
-        var inode = Config.UnixFile.Identity(data);
+        var inode = UnixFile.Identity(data);
 
         var result = await a.Server.InitializeAsync(TestServer.Stop);
 
         Assert.False(result.Done);
         Assert.Contains("xx_XX.UTF-8", result.Detail, StringComparison.Ordinal);
-        Assert.Equal(inode, Config.UnixFile.Identity(data));
+        Assert.Equal(inode, UnixFile.Identity(data));
         Assert.DoesNotContain("Removed", a.Log.ToString(), StringComparison.Ordinal);
     }
 }

@@ -6,7 +6,10 @@ namespace HaAgent.Postgres.Tests;
 
 public class A_map_of_users
 {
-    /// <summary>Shown by who is let in: the server's own view of the file tells what it holds, not what is in force.</summary>
+    /// <summary>
+    /// The test attempts logins, because <c>pg_ident_file_mappings</c> shows the file's content instead of the maps in
+    /// effect.
+    /// </summary>
     [Fact]
     public async Task In_pg_ident_is_in_force_from_the_start_and_after_a_reload()
     {
@@ -25,9 +28,9 @@ public class A_map_of_users
             section["pg_ident"] = new JsonArray("people /.* writer");
         });
 
-        // The postmaster reads its maps after it has told the others to read theirs.
+        // The postmaster reloads its maps after it has signaled its children to reload.
         await Eventually.HoldsAsync(
-            "the writer is let in",
+            "the writer can log in",
             TestServer.Soon,
             () => IsLetInAsync(a, "writer"),
             TestServer.Stop

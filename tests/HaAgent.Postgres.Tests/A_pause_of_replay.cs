@@ -6,10 +6,13 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>To the server, a pause that an operator asked for and its own halt are one; to the operator they are not.</summary>
+/// <summary>
+/// PostgreSQL reports a pause by the operator and a pause caused by too low a limit in the same way. The agent must
+/// distinguish them.
+/// </summary>
 public class A_pause_of_replay
 {
-    private const string EndsInstead = "PostgreSQL 13 ends instead of pausing";
+    private const string EndsInstead = "PostgreSQL 13 shuts down instead of pausing";
 
     [Fact]
     public async Task That_an_operator_asked_for_stays()
@@ -33,9 +36,10 @@ public class A_pause_of_replay
         await RaiseLimitAsync(a);
         await PausedAsync(b);
 
-        await b.Server.ResumeReplayAsync(TestServer.Stop); // it may be gone before it can answer
+        // The result is ignored, because the server may exit before it responds.
+        await b.Server.ResumeReplayAsync(TestServer.Stop);
 
-        Assert.True(await b.Server.WaitForExitAsync(TestServer.In(30), TestServer.Stop), "the server goes on");
+        Assert.True(await b.Server.WaitForExitAsync(TestServer.In(30), TestServer.Stop), "the server did not exit");
         Assert.Contains(b.Log.Lines, line =>
             line.Contains("max_connections is 100 here and 120 on the primary", StringComparison.Ordinal)
         );
@@ -45,8 +49,8 @@ public class A_pause_of_replay
     }
 
     /// <summary>
-    /// What comes from an archive is replayed after the order to promote. Where PostgreSQL halts then, it neither promotes nor ends nor lets
-    /// anybody resume replay.
+    /// Archived WAL is still replayed after a promotion request. If replay pauses then, PostgreSQL neither promotes nor
+    /// exits, and rejects attempts to resume.
     /// </summary>
     [Fact]
     public async Task That_PostgreSQL_makes_does_not_hold_up_a_promotion_for_ever()
@@ -61,7 +65,8 @@ public class A_pause_of_replay
         await RaiseLimitAsync(a);
         await a.StopAsync();
 
-        var steps = new JobSteps(b.Server, beforeStop: null!, TestServer.Clock); // nothing is stopped in order
+        // This job performs no clean stop, so it needs no before_stop hook.
+        var steps = new JobSteps(b.Server, beforeStop: null!, TestServer.Clock);
         var halted = Assert.IsType<JobResult.Failed>(
             await steps.PromoteAsync(new(default, TestServer.In(30)), _ => { }, TestServer.Stop)
         );
@@ -76,7 +81,7 @@ public class A_pause_of_replay
         Assert.False((await b.ProbeAsync()).InRecovery);
     }
 
-    /// <summary>To more than its replica has.</summary>
+    /// <summary>Raises the primary's <c>max_connections</c> above the replica's.</summary>
     private static async Task RaiseLimitAsync(TestServer primary)
     {
         await primary.StopAsync();

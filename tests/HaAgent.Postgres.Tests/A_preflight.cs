@@ -44,7 +44,7 @@ public class A_preflight
         );
         File.SetUnixFileMode(open, (UnixFileMode)0b111_000_000);
         Assert.Contains(await CheckAsync(section => section["data_dir"] = open), problem =>
-            problem.Contains("holds a cluster of PostgreSQL 9", StringComparison.Ordinal)
+            problem.Contains("contains a cluster of PostgreSQL 9", StringComparison.Ordinal)
         );
         Directory.Delete(open, recursive: true);
     }
@@ -83,7 +83,7 @@ public class A_preflight
         }
 
         Assert.Contains(await CheckAsync(section => section["bin_dir"] = folder), problem =>
-            problem.Contains("holds PostgreSQL 12.3", StringComparison.Ordinal)
+            problem.Contains("contains PostgreSQL 12.3", StringComparison.Ordinal)
         );
         Directory.Delete(folder, recursive: true);
     }

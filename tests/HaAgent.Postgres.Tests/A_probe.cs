@@ -10,8 +10,8 @@ namespace HaAgent.Postgres.Tests;
 public class A_probe
 {
     /// <summary>
-    /// The view is locked and the postmaster held: the question is never prepared, and the driver's request to cancel it
-    /// hangs too. When that goes on it must not find a connection that was closed under it: this process would end.
+    /// A locked view blocks the prepare, and a stopped postmaster blocks Npgsql's cancel request. When both resume, the
+    /// connection must not have been closed yet, or Npgsql would crash this process.
     /// </summary>
     [Fact]
     public async Task That_was_given_up_before_its_question_was_prepared_harms_nobody()
@@ -25,13 +25,15 @@ public class A_probe
 
         await using var probe = a.NewProbe();
         var pidFile = PostmasterPidFile.TryRead(a.Options.DataDirectory);
-        var asked = probe.AskAsync(pidFile, process: a, TestServer.In(1.9)); // the server itself gives up after 2 s
+        // The deadline is just below the statement timeout of 2 s.
+        var asked = probe.AskAsync(pidFile, process: a, TestServer.In(1.9));
         await Eventually.HoldsAsync(
             "a new connection waits for the view",
             TestServer.Soon,
             async () =>
             {
-                await AskAsync(other, "SELECT pg_stat_clear_snapshot()"); // a transaction sees one and the same picture otherwise
+                // Otherwise the transaction keeps seeing the same statistics snapshot.
+                await AskAsync(other, "SELECT pg_stat_clear_snapshot()");
                 return await AskAsync(
                     other,
                     "SELECT count(*) FROM pg_stat_activity WHERE backend_start > now() AND wait_event_type = 'Lock'"

@@ -76,7 +76,7 @@ public class A_process_title
 
     [Theory]
     [InlineData(
-        "who is behind the others",
+        "a walsender behind the others",
         "2",
         "walsender r x streaming 0/9000000",
         "walsender r y streaming 0/4000000",
@@ -84,14 +84,14 @@ public class A_process_title
     )]
     [InlineData("the only one", "1", "walsender r x streaming 0/9000000", "checkpointer")]
     [InlineData(
-        "nobody while all have the same",
+        "none if all have the same LSN",
         "",
         "walsender r x streaming 0/9000000",
         "walsender r y streaming 0/9000000"
     )]
-    [InlineData("nobody while a client is there", "", "walsender r x streaming 0/9000000", "a a [local] SELECT")]
-    [InlineData("nobody where nobody is", "", "checkpointer")]
-    [InlineData("nobody while titles are not kept up to date", "", "walsender r x", "checkpointer")]
+    [InlineData("none while a client is connected", "", "walsender r x streaming 0/9000000", "a a [local] SELECT")]
+    [InlineData("none without walsenders", "", "checkpointer")]
+    [InlineData("none if titles are not updated", "", "walsender r x", "checkpointer")]
     public void Tells_which_walsender_may_hold_up_a_stop(string who, string pids, params string[] children) =>
         Assert.True(
             pids

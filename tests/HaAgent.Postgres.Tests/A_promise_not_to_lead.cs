@@ -36,7 +36,7 @@ public class A_promise_not_to_lead
         Assert.Null(File(a).Read());
     }
 
-    /// <summary>Nothing tells how long the machine was off.</summary>
+    /// <summary>After a reboot, the elapsed time is unknown.</summary>
     [Fact]
     public async Task Counts_again_as_a_whole_after_a_reboot()
     {

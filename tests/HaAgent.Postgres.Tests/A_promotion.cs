@@ -12,8 +12,8 @@ namespace HaAgent.Postgres.Tests;
 public class A_promotion
 {
     /// <summary>
-    /// As in a quick hand-over: the old primary has just gone, and PostgreSQL is about to connect to it again when it hears of the promotion.
-    /// It then notes the promotion, and sleeps for <c>wal_retrieve_retry_interval</c> before it acts on it.
+    /// In a fast switchover, the promotion request can arrive while the standby is reconnecting to the old primary.
+    /// PostgreSQL then sleeps for <c>wal_retrieve_retry_interval</c> before it promotes.
     /// </summary>
     [Fact]
     public async Task Is_not_slept_through()
@@ -28,11 +28,11 @@ public class A_promotion
         await a.StartAsync(asPrimary: false, new(new("gone"), $"postgres://{primary.LocalEndpoint}/postgres"));
         var connection = await connecting;
 
-        // A postmaster that stands still starts no walreceiver: this holds the moment that is else a few milliseconds long.
+        // A stopped postmaster starts no walreceiver, which extends a window that otherwise lasts a few milliseconds.
         LinuxProcesses.Send(a.Pid, Signal.Stop);
         connection.Dispose();
         await Eventually.HoldsAsync(
-            "the walreceiver has ended",
+            "the walreceiver has exited",
             TestServer.Soon,
             () => !ProcScan.ChildTitles(a.Pid).Exists(title => title.Contains("walreceiver", StringComparison.Ordinal)),
             TestServer.Stop
@@ -40,7 +40,7 @@ public class A_promotion
         var began = Stopwatch.GetTimestamp();
         var promotion = a.Server.PromoteAsync(default, TestServer.In(5), TestServer.Stop);
         await Eventually.HoldsAsync(
-            "PostgreSQL is told",
+            "the promotion was requested",
             TestServer.Soon,
             () => File.Exists(Path.Combine(a.Options.DataDirectory, "promote")),
             TestServer.Stop

@@ -7,7 +7,9 @@ namespace HaAgent.Postgres.Tests;
 
 public class A_replica_that_nobody_feeds
 {
-    /// <summary>Its control file follows with the next restartpoint only, and whoever asks now has never seen it stream.</summary>
+    /// <summary>
+    /// The control file is updated only at the next restartpoint, and a new probe has never seen the replica stream.
+    /// </summary>
     [Fact]
     public async Task Tells_the_timeline_that_it_replays()
     {

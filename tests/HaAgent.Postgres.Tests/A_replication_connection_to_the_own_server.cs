@@ -43,7 +43,7 @@ public class A_replication_connection_to_the_own_server
         });
         Assert.Equal(1u, await TimelineAsync(a));
 
-        // One that is configured by now comes with the next start.
+        // A newly configured socket exists only after the next start.
         A_file_of_the_operator.Configure(a, section => section["parameters"]!["unix_socket_directories"] = a.Folder);
         Assert.Equal(1u, await TimelineAsync(a));
     }

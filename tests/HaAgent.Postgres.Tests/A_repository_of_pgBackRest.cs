@@ -7,7 +7,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>With the real program, and the configuration that docs/operations.md shows.</summary>
+/// <summary>Uses the real pgBackRest with the configuration from docs/operations.md.</summary>
 public class A_repository_of_pgBackRest
 {
     [Fact]
@@ -20,7 +20,7 @@ public class A_repository_of_pgBackRest
         await RunAsync(a, "backup", "--type=full", "--start-fast");
         await a.AskAsync("CREATE TABLE t AS SELECT 'before' AS x");
 
-        // A replica from the repository, which then streams what is newer.
+        // Create a replica from the repository. It then streams the newer WAL.
         await using var b = await TestServer.OpenAsync("b", folder: a.Folder, change: configuration =>
         {
             Archiving(configuration);
@@ -41,7 +41,7 @@ public class A_repository_of_pgBackRest
         await StreamsAsync(b);
         Assert.Equal("before", await b.AskAsync("SELECT x FROM t"));
 
-        // Made anew from the files that are there.
+        // Reinitialize the replica, reusing its files.
         await b.StopAsync();
         TestServer.Succeeds(await b.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, TestServer.Stop));
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
@@ -55,11 +55,15 @@ public class A_repository_of_pgBackRest
             )
         );
 
-        // A mistake, and the cluster as it was before.
+        await AssertRestoresDroppedTableAsync(a);
+    }
+
+    private static async Task AssertRestoresDroppedTableAsync(TestServer a)
+    {
         var target = await a.AskAsync("SELECT now()::text");
         await a.AskAsync("DROP TABLE t");
         await a.AskAsync("SELECT pg_switch_wal()");
-        await RunAsync(a, "check"); // comes back when all WAL is in the repository
+        await RunAsync(a, "check"); // The check returns when all WAL is in the repository.
         await using var c = await TestServer.OpenAsync("c", folder: a.Folder, change: configuration =>
         {
             Archiving(configuration);
@@ -91,10 +95,10 @@ public class A_repository_of_pgBackRest
         {
             ["restore_command"] = $"{Program(folder, section["data_dir"]!)} archive-get %f \"%p\"",
         };
-        section["pg_hba"]!.AsArray().Insert(0, "local all postgres trust"); // pgBackRest asks as this user
+        section["pg_hba"]!.AsArray().Insert(0, "local all postgres trust"); // pgBackRest connects as this user.
     }
 
-    /// <summary>On a host of its own, a node has its directory in its configuration file.</summary>
+    /// <summary>Passes the data directory as an option, because all test nodes share one configuration file.</summary>
     private static string Program(string folder, JsonNode directory) =>
         "pgbackrest " + string.Join(' ', Options(folder, directory).Select(ShellText.Quote));
 
@@ -138,7 +142,7 @@ public class A_repository_of_pgBackRest
 
     private static Task StreamsAsync(TestServer replica) =>
         Eventually.HoldsAsync(
-            "it streams",
+            "the replica is streaming",
             TestServer.Soon,
             async () => (await replica.ProbeAsync()).ReplicationState == "streaming",
             TestServer.Stop

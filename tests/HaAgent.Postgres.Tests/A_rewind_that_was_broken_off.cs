@@ -5,7 +5,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Its data directory looks whole, and holds pages of two histories.</summary>
+/// <summary>
+/// After an interrupted rewind, the data directory looks complete but contains pages from two histories.
+/// </summary>
 public class A_rewind_that_was_broken_off
 {
     private const string BeginsToCopy =
@@ -14,10 +16,10 @@ public class A_rewind_that_was_broken_off
     [Theory]
     [InlineData(BeginsToCopy + "; exit 1")]
     [InlineData(BeginsToCopy + "; kill -9 $$")]
-    [InlineData("kill -9 $$")] // it is not known how far it came
+    [InlineData("kill -9 $$")] // The tool's progress is unknown.
     [InlineData(
         "yes 'pg_rewind: 1/2 kB (50%) copied' | head -n 20000 >&2; echo 'pg_rewind: error: connection lost' >&2; exit 1"
-    )] // what it said first is gone
+    )] // The start of the output is truncated.
     public async Task Leaves_a_directory_that_only_a_new_copy_mends(string tool)
     {
         await using var a = await TestServer.PrimaryAsync();
@@ -26,21 +28,21 @@ public class A_rewind_that_was_broken_off
         await using var c = await WithToolAsync(b, tool);
         Assert.Equal(RewindOutcome.Failed, (await c.Server.RewindAsync(a.Upstream, TestServer.Stop)).Outcome);
         await Eventually.HoldsAsync(
-            "it is seen",
+            "the directory is reported as damaged",
             TestServer.Soon,
             () => c.Server.Latest.Directory is DataDirectory.Initialized { Damaged: true },
             TestServer.Stop
         );
 
-        // The real tool would find nothing to do, for the control file is the old one.
+        // The real pg_rewind would find nothing to do, because the control file is unchanged.
         var again = await b.Server.RewindAsync(a.Upstream, TestServer.Stop);
         Assert.Equal(RewindOutcome.Failed, again.Outcome);
-        Assert.Contains("only a new copy helps", again.Detail, StringComparison.Ordinal);
+        Assert.Contains("must be reinitialized", again.Detail, StringComparison.Ordinal);
 
         TestServer.Succeeds(await b.Server.DiscardDataDirectoryAsync(DiscardReason.RewindFailed, TestServer.Stop));
         TestServer.Succeeds(await b.Server.CloneAsync(new(a.Upstream), TestServer.Stop));
         await Eventually.HoldsAsync(
-            "the new copy is whole",
+            "the new replica is intact",
             TestServer.Soon,
             () => b.Server.Latest.Directory is DataDirectory.Initialized { Damaged: false },
             TestServer.Stop
@@ -75,7 +77,7 @@ public class A_rewind_that_was_broken_off
         await a.StartAsync(asPrimary: true);
         await a.AskAsync("CREATE TABLE lost()");
         await a.StopAsync();
-        var said = Path.Combine(Path.GetDirectoryName(a.Options.DataDirectory)!, "said");
+        var said = Path.Combine(Path.GetDirectoryName(a.Options.DataDirectory)!, "output");
         var rewind = ShellText.Quote(Path.Combine(PostgresInstallation.BinDirectory, "pg_rewind"));
         await using var c = await WithToolAsync(a, $"{rewind} \"$@\" 2>{ShellText.Quote(said)}");
         var rewound = await c.Server.RewindAsync(b.Upstream, TestServer.Stop);
@@ -84,7 +86,9 @@ public class A_rewind_that_was_broken_off
         Assert.False(((DataDirectory.Initialized)c.Server.Latest.Directory).Damaged);
     }
 
-    /// <summary>The same server, by an agent whose <c>pg_rewind</c> is this.</summary>
+    /// <summary>
+    /// Opens the same data directory with an agent that runs <paramref name="script"/> instead of <c>pg_rewind</c>.
+    /// </summary>
     private static async Task<TestServer> WithToolAsync(TestServer server, string script)
     {
         var folder = Path.GetDirectoryName(server.Options.DataDirectory)!;

@@ -35,7 +35,7 @@ public class A_running_server
         Assert.NotNull(Assert.IsType<ServerProcess.None>(a.Server.Latest.Process).Since);
         Assert.IsType<SqlReading.Unknown>(a.Server.Latest.Sql);
         await Eventually.HoldsAsync(
-            "the directory was looked at again",
+            "the directory was read again",
             TestServer.Soon,
             () => a.Server.Latest.Directory is DataDirectory.Initialized { State: ControlState.InProduction },
             TestServer.Stop
@@ -61,7 +61,7 @@ public class A_running_server
 
         await a.RestartAgentAsync();
 
-        Assert.Equal(pid, a.Pid); // known as soon as the agent is there
+        Assert.Equal(pid, a.Pid); // The server is known as soon as the agent has started.
         Assert.False((await a.ProbeAsync()).InRecovery);
         await a.StopAsync();
         Assert.IsType<ServerProcess.None>(a.Server.Latest.Process);
@@ -81,7 +81,7 @@ public class A_running_server
 
         Assert.DoesNotContain("leak", environment, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", commandLine, StringComparison.Ordinal);
-        Assert.Equal(a.Pid.ToString(CultureInfo.InvariantCulture), fields[3]); // session
+        Assert.Equal(a.Pid.ToString(CultureInfo.InvariantCulture), fields[3]); // The field is the session ID.
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public class A_running_server
         var facts = await a.Server.ReadControlAsync(TestServer.Stop);
         Assert.Equal(ControlState.InProduction, facts!.State);
         Assert.False(facts.FinalPosition.IsKnown);
-        // at once: it has ended
+        // This returns immediately, because the server has exited.
         Assert.False(
             await a.Server.WaitForControlStateAsync([ControlState.ShutDown], TestServer.In(20), TestServer.Stop)
         );
@@ -168,7 +168,7 @@ public class A_running_server
         Assert.True(a.Server.Latest.IsRunning);
         Assert.InRange(Stopwatch.GetElapsedTime(began).TotalMilliseconds, 0, 100);
         await Eventually.HoldsAsync(
-            "the heartbeat gave up",
+            "the heartbeat timed out",
             TestServer.Soon,
             () => a.Server.Latest.Sql is SqlReading.Unknown,
             TestServer.Stop
@@ -178,7 +178,7 @@ public class A_running_server
 
         Thaw(members);
         await Eventually.HoldsAsync(
-            "it answers again",
+            "the server responds again",
             TestServer.Soon,
             async () => (await a.Server.ProbeAsync(TestServer.In(2), TestServer.Stop)).Sql is SqlReading.Answered,
             TestServer.Stop
@@ -197,7 +197,7 @@ public class A_running_server
         );
 
         var answers = readings.Select(reading => Assert.IsType<SqlReading.Answered>(reading.Sql)).ToList();
-        Assert.All(answers, answer => Assert.True(answer.AskedAt >= askedAt, "measured before it was asked for"));
+        Assert.All(answers, answer => Assert.True(answer.AskedAt >= askedAt, "measured before the request"));
         Assert.InRange(answers.Select(answer => answer.AskedAt).Distinct().Count(), 1, 5);
         Assert.True(before.AskedAt < askedAt);
     }
@@ -208,7 +208,7 @@ public class A_running_server
         await using var a = await TestServer.PrimaryAsync();
         for (var i = 0; i < 50; i++)
         {
-            await a.ProbeAsync(); // compiled and connected
+            await a.ProbeAsync(); // Warm up the JIT and the connection.
         }
 
         const int Looks = 100;
@@ -220,7 +220,7 @@ public class A_running_server
 
         var each = (Environment.CpuUsage.TotalTime - before) / Looks;
         TestContext.Current.SendDiagnosticMessage($"CPU per probe {each.TotalMilliseconds:0.00} ms");
-        // six a minute must fit into a small part of 100 ms, other tests run beside
+        // The limit is generous, because other tests run in the same process.
         Assert.InRange(each.TotalMilliseconds, 0, 20);
     }
 
@@ -243,7 +243,7 @@ public class A_running_server
 
             Assert.IsType<ServerProcess.None>(a.Server.Latest.Process);
             Assert.False(a.Server.Signal(StopMode.Immediate));
-            await a.StartAsync(asPrimary: true); // and the stale file does not stand in the way
+            await a.StartAsync(asPrimary: true); // The stale PID file does not prevent the start.
             Assert.False(stranger.HasExited);
         }
         finally
@@ -296,7 +296,7 @@ public class A_running_server
         try
         {
             await Eventually.HoldsAsync(
-                "the single user is seen",
+                "the single-user backend is detected",
                 TestServer.Soon,
                 () =>
                 {
@@ -309,7 +309,7 @@ public class A_running_server
             single.StandardInput.Close();
             await single.WaitForExitAsync(TestServer.Stop);
             await Eventually.HoldsAsync(
-                "its end is seen",
+                "its exit is detected",
                 TestServer.Soon,
                 () => a.Server.Latest.Process is ServerProcess.None,
                 TestServer.Stop

@@ -3,7 +3,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Many configurations set <c>unix_socket_directories: '.'</c>: the socket and its lock file then lie among the data.</summary>
+/// <summary>
+/// Many configurations set <c>unix_socket_directories: '.'</c>, which puts the socket and its lock file in the data
+/// directory.
+/// </summary>
 public class A_socket_in_the_data_directory
 {
     [Theory]
@@ -41,7 +44,10 @@ public class A_socket_in_the_data_directory
         Assert.Equal("lost,shared", await a.AskAsync("SELECT string_agg(x, ',' ORDER BY x) FROM t"));
     }
 
-    /// <summary>Two hosts have one port. The number of the leader's postmaster is that of a living process here: here it is the leader itself.</summary>
+    /// <summary>
+    /// Simulates two hosts that use the same port. The PID in the copied lock file belongs to a live process, in this
+    /// test the leader itself.
+    /// </summary>
     [Fact]
     public async Task Leaves_a_lock_file_in_a_copy_that_does_not_keep_the_new_server_from_starting()
     {
@@ -60,7 +66,9 @@ public class A_socket_in_the_data_directory
     private static void SetSocketFolder(JsonObject configuration) =>
         configuration["postgresql"]!["parameters"]!["unix_socket_directories"] = ".";
 
-    /// <summary>As a server does that another tool has started, or that runs since before the agent put sockets elsewhere.</summary>
+    /// <summary>
+    /// Simulates a server that was started by another tool, or by an agent that did not move the socket.
+    /// </summary>
     private static async Task KeepSocketAmongTheDataAsync(TestServer server, bool asPrimary, Upstream? follow = null)
     {
         await server.StopAsync();

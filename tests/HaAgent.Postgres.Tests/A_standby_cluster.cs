@@ -6,7 +6,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Server a is the primary of another cluster; b leads the standby cluster, and c is its replica.</summary>
+/// <summary>Server a is the primary of another cluster, b is the standby leader, and c is a replica of b.</summary>
 public class A_standby_cluster
 {
     [Fact]
@@ -19,7 +19,8 @@ public class A_standby_cluster
         var remote = Remote(configuration);
         await using var b = await TestServer.OpenAsync("b", folder: a.Folder, dynamicConfig: configuration);
 
-        TestServer.Succeeds(await b.Server.CloneAsync(new(remote), TestServer.Stop)); // one of its two hosts answers
+        // Only one of the two hosts is reachable.
+        TestServer.Succeeds(await b.Server.CloneAsync(new(remote), TestServer.Stop));
         await b.StartAsync(asPrimary: false, remote);
 
         await StreamsAsync(b);
@@ -47,7 +48,8 @@ public class A_standby_cluster
             async () => await c.AskAsync("SELECT to_regclass('t') IS NOT NULL") == "True",
             TestServer.Stop
         );
-        Assert.Equal("0", await c.AskAsync("SHOW recovery_min_apply_delay")); // it would come on top of the one of b
+        // A delay here would be added to the delay of b.
+        Assert.Equal("0", await c.AskAsync("SHOW recovery_min_apply_delay"));
         Assert.Equal("false", await c.AskAsync("SHOW restore_command"));
         Ports.Release(nobody);
     }
@@ -69,7 +71,7 @@ public class A_standby_cluster
         Assert.Equal($"postgres://127.0.0.1:{a.Options.Port}", SourceLoss.Ahead(survey)?.Address.ConnUrl);
     }
 
-    /// <summary>A wrong host or port under <c>standby_cluster</c>: nothing that lies here may be judged by that.</summary>
+    /// <summary>A wrong host or port in <c>standby_cluster</c> must not make the local data appear diverged.</summary>
     [Fact]
     public async Task Is_not_compared_with_a_server_of_another_cluster()
     {
@@ -120,27 +122,32 @@ public class A_standby_cluster
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
-        await a.AskAsync("CREATE TABLE pages AS SELECT generate_series(1, 300000)"); // PostgreSQL spreads its own checkpoint of them over minutes
-        await A_diverged_server.ShareARowAsync(a, b);
+        // With this many dirty pages, PostgreSQL spreads its own checkpoint over minutes.
+        await a.AskAsync("CREATE TABLE pages AS SELECT generate_series(1, 300000)");
+        await Histories.ShareARowAsync(a, b);
         var remote = await DivergeAsync(a, b);
 
         var early = await a.Server.RewindAsync(remote, TestServer.Stop);
         Assert.Equal(RewindOutcome.NotBegun, early.Outcome);
         Assert.Contains("run CHECKPOINT there", early.Detail, StringComparison.Ordinal);
 
-        await b.AskAsync("ALTER ROLE rewinder SUPERUSER"); // now it may ask for the checkpoint itself
+        // The rewind user can now request the checkpoint itself.
+        await b.AskAsync("ALTER ROLE rewinder SUPERUSER");
         var rewound = await a.Server.RewindAsync(remote, TestServer.Stop);
         Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}");
     }
 
-    /// <summary>A rewind that is not possible may cost the data directory. Trouble on another host must not do that.</summary>
+    /// <summary>
+    /// An impossible rewind may cause the data directory to be removed. A problem on another host must not have that
+    /// effect.
+    /// </summary>
     [Fact]
     public async Task Is_rewound_later_when_the_checkpoint_of_the_remote_primary_fails()
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
         await a.AskAsync("ALTER ROLE rewinder SUPERUSER");
-        await A_diverged_server.ShareARowAsync(a, b);
+        await Histories.ShareARowAsync(a, b);
         var readByEachCheckpoint = Path.Combine(b.Options.DataDirectory, "pg_logical", "snapshots");
         Directory.Delete(readByEachCheckpoint);
         var remote = await DivergeAsync(a, b);
@@ -154,11 +161,13 @@ public class A_standby_cluster
         Assert.True(rewound.Outcome == RewindOutcome.Done, $"{rewound.Outcome} {rewound.Detail}");
     }
 
-    /// <summary>Promotes the replica without a checkpoint, and stops the primary with a row that the replica does not have.</summary>
+    /// <summary>
+    /// Promotes the replica without a checkpoint, and stops the primary with a row that the replica does not have.
+    /// </summary>
     /// <returns>The replica, as the remote primary.</returns>
     private static async Task<Upstream> DivergeAsync(TestServer primary, TestServer replica)
     {
-        await A_diverged_server.PromoteAsync(replica, checkpoint: false);
+        await Histories.PromoteAsync(replica, checkpoint: false);
         await primary.AskAsync("INSERT INTO t VALUES ('lost')");
         await primary.StopAsync();
         return Remote(Following("127.0.0.1", $"{replica.Options.Port}"));
@@ -181,13 +190,13 @@ public class A_standby_cluster
 
     private static Upstream Remote(JsonObject configuration)
     {
-        var standby = StandbyCluster.Read(configuration)!; // it is set
+        var standby = StandbyCluster.Read(configuration)!;
         return new(new("remote"), standby.Address.Length > 0 ? "postgres://" + standby.Address : "", standby);
     }
 
     private static Task StreamsAsync(TestServer server) =>
         Eventually.HoldsAsync(
-            "it streams",
+            "the standby is streaming",
             TestServer.Soon,
             async () => (await server.ProbeAsync()).ReplicationState == "streaming",
             TestServer.Stop

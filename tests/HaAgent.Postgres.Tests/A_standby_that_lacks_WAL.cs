@@ -6,7 +6,8 @@ using HaAgent.Testing;
 namespace HaAgent.Postgres.Tests;
 
 /// <summary>
-/// By what it has it is not consistent: it takes no connection before somebody has sent it the rest, and it has to be told who.
+/// A standby that lacks the WAL to reach consistency accepts no connections. It must be given an upstream while it is
+/// still starting.
 /// </summary>
 public class A_standby_that_lacks_WAL
 {
@@ -44,7 +45,10 @@ public class A_standby_that_lacks_WAL
         await StreamsOnceToldAsync(b, a);
     }
 
-    /// <summary>Whom to follow is written while it waits, and wrong rules with it: they must not take the place of those it starts with.</summary>
+    /// <summary>
+    /// Setting the upstream during the start also writes the invalid rules. They must not replace the backup of the
+    /// rules that the server started with.
+    /// </summary>
     [Fact]
     public async Task Starts_each_time_although_a_line_of_pg_hba_is_wrong()
     {
@@ -102,7 +106,7 @@ public class A_standby_that_lacks_WAL
         }
     }
 
-    /// <summary>Its pages are of a moment that the WAL it still has does not reach.</summary>
+    /// <summary>Creates a stopped standby whose data pages are newer than its remaining WAL.</summary>
     private static async Task<TestServer> StoppedAheadOfItsWalAsync(TestServer a)
     {
         var b = await a.ReplicaAsync("b");
@@ -159,7 +163,7 @@ public class A_standby_that_lacks_WAL
 
         Assert.Equal((true, true), (told.Done, told.Reloaded));
         await Eventually.HoldsAsync(
-            "b streams, and answers",
+            "b is streaming and accepts queries",
             TestServer.Soon,
             async () =>
                 (await b.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql

@@ -2,16 +2,20 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>After a start it answers long before it has replayed what is on its disk. Nobody may take the position that it tells for all it has.</summary>
+/// <summary>
+/// A restarted standby accepts queries long before it has replayed its local WAL. Its reported LSN must not be treated
+/// as the end of its WAL (S4 in docs/invariants.md).
+/// </summary>
 public class A_standby_that_replays_its_own_WAL
 {
     [Fact]
-    public async Task Says_that_it_has_more_until_it_has_come_to_the_end() // S4
+    public async Task Says_that_it_has_more_until_it_has_come_to_the_end()
     {
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
         var ownFile = Path.Combine(b.Options.DataDirectory, "postgresql.base.conf");
-        await File.AppendAllTextAsync(ownFile, "\nrecovery_min_apply_delay = '1h'\n", TestServer.Stop); // commits wait to be replayed as long as a test needs it
+        // Delay the replay of commits for as long as the test needs.
+        await File.AppendAllTextAsync(ownFile, "\nrecovery_min_apply_delay = '1h'\n", TestServer.Stop);
         await b.AskAsync("SELECT pg_reload_conf()");
         await a.AskAsync("CREATE TABLE t AS SELECT generate_series(1, 1000) AS x");
         var end = (await a.ProbeAsync()).Flushed;
@@ -21,7 +25,8 @@ public class A_standby_that_replays_its_own_WAL
             async () => (await b.ProbeAsync()).Received >= end,
             TestServer.Stop
         );
-        Assert.False((await b.ProbeAsync()).ReplaysOwnWal); // it streams, and tells all it has
+        // While streaming, the standby reports the end of its WAL.
+        Assert.False((await b.ProbeAsync()).ReplaysOwnWal);
         await b.StopAsync();
 
         await b.StartAsync(asPrimary: false);
@@ -32,7 +37,7 @@ public class A_standby_that_replays_its_own_WAL
         await File.AppendAllTextAsync(ownFile, "recovery_min_apply_delay = 0\n", TestServer.Stop);
         await b.AskAsync("SELECT pg_reload_conf()");
         await Eventually.HoldsAsync(
-            "b has come to the end",
+            "b has replayed its local WAL",
             TestServer.Soon,
             async () => !(await b.ProbeAsync()).ReplaysOwnWal,
             TestServer.Stop
@@ -51,7 +56,7 @@ public class A_standby_that_replays_its_own_WAL
         await a.StopAsync();
         await b.StartAsync(asPrimary: false, hasUpstream ? a.Upstream : null);
         await Eventually.HoldsAsync(
-            "b has come to the end",
+            "b has replayed its local WAL",
             TestServer.Soon,
             async () => !(await b.ProbeAsync()).ReplaysOwnWal,
             TestServer.Stop

@@ -14,7 +14,7 @@ public class A_start
         await a.StopAsync();
 
         var result = await a.Server.StartAsync(
-            new(true, null),
+            new(AsPrimary: true, Follow: null),
             TestServer.In(-0.001),
             TestServer.Soon,
             TestServer.Stop
@@ -42,7 +42,7 @@ public class A_start
         File.Delete(Path.Combine(path, "postgresql.conf"));
 
         var result = await a.Server.StartAsync(
-            new(true, null, ranFrom),
+            new(AsPrimary: true, Follow: null, ranFrom),
             TestServer.In(30),
             TestServer.Soon,
             TestServer.Stop
@@ -56,7 +56,12 @@ public class A_start
         Assert.Equal(
             StartOutcome.Running,
             (
-                await a.Server.StartAsync(new(true, null, ranFrom), TestServer.In(30), TestServer.Soon, TestServer.Stop)
+                await a.Server.StartAsync(
+                    new(AsPrimary: true, Follow: null, ranFrom),
+                    TestServer.In(30),
+                    TestServer.Soon,
+                    TestServer.Stop
+                )
             ).Outcome
         );
     }
@@ -73,7 +78,12 @@ public class A_start
         );
         var began = Stopwatch.GetTimestamp();
 
-        var result = await a.Server.StartAsync(new(true, null), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+        var result = await a.Server.StartAsync(
+            new(AsPrimary: true, Follow: null),
+            TestServer.In(30),
+            TestServer.Soon,
+            TestServer.Stop
+        );
 
         Assert.Equal(StartOutcome.Failed, result.Outcome);
         Assert.Contains("syntax error", result.Detail, StringComparison.Ordinal);

@@ -2,11 +2,13 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Rejoin;
 using HaAgent.Testing;
-using static HaAgent.Postgres.Tests.A_diverged_server;
+using static HaAgent.Postgres.Tests.Histories;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>docs/adr/0015: a server that never heard of the last leader does not use its number again.</summary>
+/// <summary>
+/// A server that has not seen the last leader's timeline must not reuse its ID. See ADR 15 in docs/adr.
+/// </summary>
 public class A_timeline_number_that_was_used
 {
     [Fact]
@@ -46,7 +48,7 @@ public class A_timeline_number_that_was_used
         Assert.False(late.Done);
         Assert.Empty(HistoryFiles(b));
 
-        // As if the agent had been killed right before the promotion.
+        // Simulate an agent that was killed just before the promotion.
         var left = TakenTimelines.PassOver(b.Options.DataDirectory, current: new(1), next: new(4));
         Assert.Equal((2, 2), (left, HistoryFiles(b).Length));
         await b.StopAsync();
@@ -55,11 +57,11 @@ public class A_timeline_number_that_was_used
         Assert.Equal("shared", await b.AskAsync("SELECT x FROM t"));
     }
 
-    /// <summary>Another tool, or somebody's hand, has promoted both: each has a timeline 2 of its own.</summary>
+    /// <summary>Both replicas were promoted outside the agent, so each has its own timeline 2.</summary>
     [Theory]
-    [InlineData(false, true)] // the beginning of the timeline is still there, and tells
-    [InlineData(true, true)] // it was recycled: what lies before the local end must do
-    [InlineData(true, false)] // nor is there anything to compare with: but no standby is further than its primary
+    [InlineData(false, true)] // The first records of the timelines differ.
+    [InlineData(true, true)] // The first segment was recycled, so the WAL before the local end is compared.
+    [InlineData(true, false)] // Nothing can be compared, but a standby is never ahead of its primary.
     public async Task By_two_servers_is_told_by_what_they_wrote(bool isRecycled, bool isLeaderFurther)
     {
         await using var a = await TestServer.PrimaryAsync();
@@ -120,7 +122,10 @@ public class A_timeline_number_that_was_used
         Assert.True((await c.Server.CompareAsync(b.Upstream, TestServer.Stop)).IsSameTimeline);
     }
 
-    /// <summary>An old primary is further than the point from which the cluster went on. That makes it no other timeline: it can be rewound.</summary>
+    /// <summary>
+    /// An old primary has WAL beyond the fork point. Its timeline is still the one in the leader's history, so it can
+    /// be rewound.
+    /// </summary>
     [Fact]
     public async Task By_an_old_primary_is_the_same_up_to_where_the_cluster_left_it()
     {
@@ -135,7 +140,7 @@ public class A_timeline_number_that_was_used
         await CaughtUpAsync(c, b);
         await PromoteAsync(c);
         await WriteAsync(c);
-        await WriteAsync(b); // nobody follows it any more
+        await WriteAsync(b); // b no longer has a replica.
         RemoveFirstFile(b);
         await b.StopAsync();
 
@@ -150,7 +155,7 @@ public class A_timeline_number_that_was_used
 
     private static Task CaughtUpAsync(TestServer replica, TestServer primary) =>
         Eventually.HoldsAsync(
-            $"{replica.Options.Name} has all of {primary.Options.Name}",
+            $"{replica.Options.Name} has caught up with {primary.Options.Name}",
             TestServer.Soon,
             async () => (await replica.ProbeAsync()).Replayed >= (await primary.ProbeAsync()).Flushed,
             TestServer.Stop
@@ -159,7 +164,7 @@ public class A_timeline_number_that_was_used
     private static Task<string?> WriteAsync(TestServer server) =>
         server.AskAsync("INSERT INTO t SELECT md5(i::text) FROM generate_series(1, 1000) i");
 
-    /// <summary>As a checkpoint would, sooner or later.</summary>
+    /// <summary>Simulates a checkpoint that recycles the first segment of timeline 2.</summary>
     private static void RemoveFirstFile(TestServer server) =>
         File.Delete(
             Directory

@@ -19,9 +19,10 @@ public class A_value_that_PostgreSQL_refuses
                 parameters["maintenance_work_mem"] = "70MB";
                 parameters["timezone"] = "Mars";
                 parameters["lc_messages"] = "nowhere";
-                parameters["log_min_messages"] = "panic"; // what it says to the agent does not hang on what it is to log
+                // The check must work regardless of the configured log level.
+                parameters["log_min_messages"] = "panic";
             },
-            dynamicConfig: A_configuration_change.Parameters(("max_connections", "130"), ("no_such_thing", "1"))
+            dynamicConfig: PostgresTestConfig.WithParameters(("max_connections", "130"), ("no_such_thing", "1"))
         );
         TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop));
 
@@ -43,10 +44,10 @@ public class A_value_that_PostgreSQL_refuses
         await using var a = await TestServer.PrimaryAsync();
         a.Server.Configure(
             a.Options,
-            A_configuration_change.Parameters(("timezone", "Mars"), ("work_mem", "9MB"), ("nonsense", "1"))
+            PostgresTestConfig.WithParameters(("timezone", "Mars"), ("work_mem", "9MB"), ("nonsense", "1"))
         );
 
-        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
 
         Assert.True(applied.Reloaded, applied.Detail);
         Assert.Equal("9MB", await a.AskAsync("SHOW work_mem"));
@@ -58,33 +59,40 @@ public class A_value_that_PostgreSQL_refuses
             line.Contains("Removing invalid parameter `timezone`", StringComparison.Ordinal)
         );
 
-        // It is tried again, and said again, when the operator asks for it.
-        a.Server.Configure(a.Options, A_configuration_change.Parameters(("timezone", "Mars")));
-        Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: true), TestServer.Stop)).Done);
+        // A reload by the operator validates and reports the parameter again.
+        a.Server.Configure(a.Options, PostgresTestConfig.WithParameters(("timezone", "Mars")));
+        Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: true), TestServer.Stop)).Done);
         Assert.Equal(
             2,
             a.Log.Lines.Count(line => line.Contains("Removing invalid parameter `timezone`", StringComparison.Ordinal))
         );
     }
 
-    /// <summary>What somebody wrote there is not the agent's to leave out, and costs none of its own values.</summary>
+    /// <summary>
+    /// The agent must not remove the operator's entries, and must not drop its own values because of them.
+    /// </summary>
     [Fact]
     public async Task In_a_file_of_somebody_else_is_told_while_the_server_runs_and_when_it_does_not_start()
     {
         await using var a = await TestServer.PrimaryAsync(
             change: configuration => configuration["postgresql"]!["parameters"]!["work_mem"] = "5MB",
-            dynamicConfig: A_configuration_change.Parameters(("max_connections", "130"))
+            dynamicConfig: PostgresTestConfig.WithParameters(("max_connections", "130"))
         );
         var path = Path.Combine(a.Options.DataDirectory, "postgresql.auto.conf");
         await File.AppendAllTextAsync(path, "work_mem = '1 parsec'\nmax_connections = 'many'\n", TestServer.Stop);
 
-        Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: true), TestServer.Stop)).Done);
+        Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: true), TestServer.Stop)).Done);
         Assert.Contains(a.Log.Lines, line =>
-            line.Contains($"{path} line 3: PostgreSQL does not take work_mem", StringComparison.Ordinal)
+            line.Contains($"{path} line 3: PostgreSQL rejects work_mem", StringComparison.Ordinal)
         );
 
         await a.StopAsync();
-        var failed = await a.Server.StartAsync(new(true, null), TestServer.In(30), TestServer.Soon, TestServer.Stop);
+        var failed = await a.Server.StartAsync(
+            new(AsPrimary: true, Follow: null),
+            TestServer.In(30),
+            TestServer.Soon,
+            TestServer.Stop
+        );
         Assert.Equal(StartOutcome.Failed, failed.Outcome);
         Assert.Contains("postgresql.auto.conf\" contains errors", failed.Detail, StringComparison.Ordinal);
 
@@ -93,7 +101,7 @@ public class A_value_that_PostgreSQL_refuses
         Assert.Equal(("5MB", "130"), (await a.AskAsync("SHOW work_mem"), await a.AskAsync("SHOW max_connections")));
     }
 
-    /// <summary>One wrong line, and no server of the cluster would start again.</summary>
+    /// <summary>Otherwise one invalid line would prevent every server of the cluster from restarting.</summary>
     [Fact]
     public async Task In_pg_hba_leaves_the_rules_before_it_in_force_also_over_a_restart()
     {
@@ -103,7 +111,7 @@ public class A_value_that_PostgreSQL_refuses
         rules.Insert(0, (JsonNode)"hosst all all 192.0.2.1/32 reject");
         a.Server.Configure(PostgresOptions.Read(changed, "demo", "a"), []);
 
-        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
         Assert.True(applied.Reloaded, applied.Detail);
         Assert.Contains(a.Log.Lines, line =>
             line.Contains("pg_hba.conf line 4: invalid connection type \"hosst\"", StringComparison.Ordinal)
@@ -113,10 +121,12 @@ public class A_value_that_PostgreSQL_refuses
         Assert.Equal("0", await a.AskAsync("SELECT count(*) FROM pg_hba_file_rules WHERE error IS NOT NULL"));
         Assert.Contains(a.Log.Lines, line => line.StartsWith("Error 4201", StringComparison.Ordinal));
 
-        // Taken, although it can never match: this server has no TLS.
+        // This rule is accepted, although it can never match on a server without TLS.
         rules[0] = "hostssl all all 192.0.2.1/32 reject";
         a.Server.Configure(PostgresOptions.Read(changed, "demo", "a"), []);
-        Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop)).Reloaded);
+        Assert.True(
+            (await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop)).Reloaded
+        );
         Assert.Equal(
             "1",
             await a.AskAsync("SELECT count(*) FROM pg_hba_file_rules WHERE address = '192.0.2.1' AND error IS NOT NULL")
@@ -125,8 +135,10 @@ public class A_value_that_PostgreSQL_refuses
 
         changed["postgresql"]!["pg_hba"] = new JsonArray("# to be written");
         a.Server.Configure(PostgresOptions.Read(changed, "demo", "a"), []);
-        Assert.True((await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop)).Reloaded);
-        Assert.Contains(a.Log.Lines, line => line.Contains("pg_hba.conf holds no rule", StringComparison.Ordinal));
+        Assert.True(
+            (await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop)).Reloaded
+        );
+        Assert.Contains(a.Log.Lines, line => line.Contains("pg_hba.conf contains no rules", StringComparison.Ordinal));
         await a.StopAsync();
         await a.StartAsync(asPrimary: true);
         Assert.Equal("1", await a.AskAsync("SELECT count(*) FROM pg_hba_file_rules WHERE address = '192.0.2.1'"));
@@ -136,7 +148,7 @@ public class A_value_that_PostgreSQL_refuses
     public async Task Without_being_named_costs_one_look_and_is_told()
     {
         await using var a = await TestServer.OpenAsync();
-        var looks = Path.Combine(a.Folder, "looks");
+        var looks = Path.Combine(a.Folder, "runs");
         var postgres = Path.Combine(a.Folder, "postgres");
         await File.WriteAllTextAsync(
             postgres,
@@ -161,7 +173,7 @@ public class A_value_that_PostgreSQL_refuses
         Assert.Contains("it is broken", Assert.Single(warnings), StringComparison.Ordinal);
     }
 
-    /// <summary>An upgrade of the package replaces the program under the server that runs.</summary>
+    /// <summary>A package upgrade replaces the executable while the server is running.</summary>
     [Fact]
     public async Task Is_judged_by_the_version_that_runs_whatever_program_is_installed_by_now()
     {
@@ -195,9 +207,9 @@ public class A_value_that_PostgreSQL_refuses
 
         a.Server.Configure(
             PostgresOptions.Read(upgraded, "demo", "a"),
-            A_configuration_change.Parameters(("work_mem", "1kB"))
+            PostgresTestConfig.WithParameters(("work_mem", "1kB"))
         );
-        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, null, Force: false), TestServer.Stop);
+        var applied = await a.Server.ApplyAsync(new(IsPrimary: true, Follow: null, Force: false), TestServer.Stop);
 
         Assert.True(applied.Done, applied.Detail);
         Assert.Equal("64kB", await a.AskAsync("SHOW work_mem"));

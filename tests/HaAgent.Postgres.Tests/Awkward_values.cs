@@ -55,7 +55,7 @@ public class Awkward_values
     [InlineData("password", "zero\0byte")]
     public void That_no_password_file_can_hold_are_refused_by_name_and_passwords_are_not_shown(string key, string value)
     {
-        var configuration = Minimal();
+        var configuration = PostgresTestConfig.CreateMinimal();
         configuration["postgresql"]!["authentication"] = new JsonObject
         {
             ["replication"] = new JsonObject { [key] = value },
@@ -70,7 +70,7 @@ public class Awkward_values
     [Fact]
     public void In_a_path_that_PostgreSQL_cannot_write_down_are_refused_by_name()
     {
-        var configuration = Minimal();
+        var configuration = PostgresTestConfig.CreateMinimal();
         configuration["postgresql"]!["data_dir"] = "/data/a\nb";
 
         Assert.Equal(
@@ -78,10 +78,4 @@ public class Awkward_values
             Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a")).Setting
         );
     }
-
-    internal static JsonObject Minimal() =>
-        new()
-        {
-            ["postgresql"] = new JsonObject { ["listen"] = "127.0.0.1:5432", ["data_dir"] = "/data/a" },
-        };
 }

@@ -10,7 +10,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>What is saved and where, without a server.</summary>
+/// <summary>Tests which WAL is saved and where. No server is needed.</summary>
 public class DivergedWalPlanningTests
 {
     [Theory]
@@ -18,9 +18,9 @@ public class DivergedWalPlanningTests
     [InlineData(1, "", 3, "1 0/50,2 0/90", "tl1_0-50", "1:0/50")]
     [InlineData(2, "1 0/70", 3, "1 0/50", "tl2_0-50", "1:0/50 2:0/70")] // promoted after the fork point
     [InlineData(2, "1 0/50", 3, "1 0/70", "tl2_0-50", "2:0/50")]
-    [InlineData(2, "1 0/70", 2, "1 0/50", "tl2_0-50", "1:0/50 2:0/70")] // one number used twice
+    [InlineData(2, "1 0/70", 2, "1 0/50", "tl2_0-50", "1:0/50 2:0/70")] // The same timeline ID was used twice.
     [InlineData(2, "1 0/50", 2, "1 0/50", "tl2_unknown", "1:0/0 2:0/50")]
-    [InlineData(1, "", 0, "", "tl1_unknown", "1:0/0")] // the leader did not answer
+    [InlineData(1, "", 0, "", "tl1_unknown", "1:0/0")] // The leader was unreachable.
     public void FindsForkPoint(
         uint local,
         string localHistory,
@@ -88,7 +88,7 @@ public class DivergedWalPlanningTests
 
     private static PostgresOptions Read(JsonNode? section)
     {
-        var configuration = Awkward_values.Minimal();
+        var configuration = PostgresTestConfig.CreateMinimal();
         configuration["haagent"] = new JsonObject { ["diverged_wal"] = section };
         return PostgresOptions.Read(configuration, "demo", "a");
     }

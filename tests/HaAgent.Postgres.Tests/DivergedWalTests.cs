@@ -15,9 +15,9 @@ public partial class DivergedWalTests
     [Fact]
     public async Task KeepsEveryLostCommit_WhenCrashRecoveryPrecedesRewind()
     {
-        // Nothing but the agent keeps the checkpoints of the recovery from recycling the segments.
+        // With a small wal_keep_size, only the agent prevents crash recovery from recycling the segments.
         await using var a = await TestServer.PrimaryAsync(
-            dynamicConfig: A_configuration_change.Parameters(("wal_keep_size", "16MB"))
+            dynamicConfig: PostgresTestConfig.WithParameters(("wal_keep_size", "16MB"))
         );
         await using var b = await a.ReplicaAsync("b");
         var lost = await DivergeAsync(a, b, segments: 4);
@@ -119,7 +119,7 @@ public partial class DivergedWalTests
         await using var a = await TestServer.PrimaryAsync();
         await using var b = await a.ReplicaAsync("b");
         await a.StopAsync();
-        await A_diverged_server.PromoteAsync(b);
+        await Histories.PromoteAsync(b);
 
         await RewindAsync(a, b, RewindOutcome.NotNeeded);
 
@@ -137,7 +137,12 @@ public partial class DivergedWalTests
 
         await a.RestartAgentAsync();
 
-        await Eventually.HoldsAsync("it is deleted", TestServer.Soon, () => !Path.Exists(expired), TestServer.Stop);
+        await Eventually.HoldsAsync(
+            "the save is deleted",
+            TestServer.Soon,
+            () => !Path.Exists(expired),
+            TestServer.Stop
+        );
         Assert.Equal([recent, foreign], Saves(a).Order(StringComparer.Ordinal));
     }
 
@@ -145,8 +150,8 @@ public partial class DivergedWalTests
     /// <returns>The IDs of these transactions.</returns>
     private static async Task<List<string>> DivergeAsync(TestServer a, TestServer b, int segments)
     {
-        await A_diverged_server.ShareARowAsync(a, b);
-        await A_diverged_server.PromoteAsync(b);
+        await Histories.ShareARowAsync(a, b);
+        await Histories.PromoteAsync(b);
         var lost = new List<string>();
         for (var i = 0; i < segments; i++)
         {

@@ -6,7 +6,11 @@ namespace HaAgent.Postgres.Tests;
 
 public class DynamicConfigFuzzTests
 {
-    private static readonly PostgresOptions Local = PostgresOptions.Read(Awkward_values.Minimal(), "demo", "a");
+    private static readonly PostgresOptions Local = PostgresOptions.Read(
+        PostgresTestConfig.CreateMinimal(),
+        "demo",
+        "a"
+    );
 
     private static readonly ParameterCatalog Catalog = ParameterCatalog.FromServer([
         new("work_mem", "integer", "kB", "64", "2147483647", [], "user"),

@@ -2,7 +2,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>pg_rewind copies every file of the leader's data directory, and has begun to change things when one stops it.</summary>
+/// <summary>
+/// pg_rewind copies every file of the leader's data directory, and a failure on one of them leaves the local directory
+/// partly changed.
+/// </summary>
 public class Files_that_a_rewind_meets
 {
     private const UnixFileMode ReadOnly = UnixFileMode.UserRead;
@@ -44,7 +47,9 @@ public class Files_that_a_rewind_meets
         Assert.Equal(RewindOutcome.Done, (await a.Server.RewindAsync(b.Upstream, TestServer.Stop)).Outcome);
     }
 
-    /// <summary>After a failover every client connects anew, and the new leader may have no place left for a while.</summary>
+    /// <summary>
+    /// After a failover all clients reconnect, and the new leader may briefly have no free connection slots.
+    /// </summary>
     [Fact]
     public async Task Are_asked_for_again_when_the_leader_has_too_many_clients()
     {
@@ -79,7 +84,7 @@ public class Files_that_a_rewind_meets
         Assert.Equal(RewindOutcome.Done, (await a.Server.RewindAsync(b.Upstream, TestServer.Stop)).Outcome);
     }
 
-    /// <summary>The likeliest cause of the crash itself.</summary>
+    /// <summary>A full disk is also the most likely cause of the crash.</summary>
     [Fact]
     public async Task Have_no_room_for_WAL_at_the_crash_recovery_before_it_which_is_repeated()
     {
@@ -89,7 +94,7 @@ public class Files_that_a_rewind_meets
         await a.StopAsync(StopMode.Immediate);
         var (wal, away) = (Path.Combine(a.Options.DataDirectory, "pg_wal"), Path.Combine(a.Folder, "away"));
         Directory.Move(wal, away);
-        Directory.CreateSymbolicLink(wal, "/proc/sys"); // has no byte left, and takes no file
+        Directory.CreateSymbolicLink(wal, "/proc/sys"); // This directory has no free space and accepts no files.
 
         var refused = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
 

@@ -5,7 +5,7 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary><c>max_connections</c> and its like: a standby does not run with less than its primary had.</summary>
+/// <summary>A standby cannot run with lower limits, such as <c>max_connections</c>, than its primary had.</summary>
 public class Limits_of_a_primary
 {
     [Fact]
@@ -17,7 +17,7 @@ public class Limits_of_a_primary
 
         a.Server.Configure(a.Options, MaxConnections(50));
         b.Server.Configure(b.Options, MaxConnections(50));
-        Assert.Equal([new("max_connections", "120", "50")], await PendingAsync(a, null));
+        Assert.Equal([new("max_connections", "120", "50")], await PendingAsync(a, follow: null));
         Assert.Equal([new("max_connections", "120", "50")], await PendingAsync(b, a.Upstream));
 
         await b.StopAsync();
@@ -43,15 +43,16 @@ public class Limits_of_a_primary
         await a.StopAsync();
         a.Server.Configure(a.Options, MaxConnections(150));
         await a.StartAsync(asPrimary: true);
-        if (PostgresInstallation.Major >= 14) // before, it ends at once
+        if (PostgresInstallation.Major >= 14) // Earlier versions shut down instead of pausing.
         {
             await Eventually.HoldsAsync(
-                "b waits for more connections",
+                "b has paused replay",
                 TestServer.Soon,
                 async () => (await b.ProbeAsync()).ReplayPaused,
                 TestServer.Stop
             );
-            await b.Server.ResumeReplayAsync(TestServer.Stop); // it may be gone before it can answer
+            // The result is ignored, because the server may exit before it responds.
+            await b.Server.ResumeReplayAsync(TestServer.Stop);
         }
 
         Assert.True(await b.Server.WaitForExitAsync(TestServer.In(30), TestServer.Stop));
@@ -75,7 +76,7 @@ public class Limits_of_a_primary
     {
         var there = (await primary.ProbeAsync()).Flushed;
         await Eventually.HoldsAsync(
-            "the standby has replayed it",
+            "the standby has caught up",
             TestServer.Soon,
             async () => (await standby.ProbeAsync()).Replayed.Value >= there.Value,
             TestServer.Stop
@@ -83,5 +84,5 @@ public class Limits_of_a_primary
     }
 
     private static JsonObject MaxConnections(int number) =>
-        A_configuration_change.Parameters(("max_connections", $"{number}"));
+        PostgresTestConfig.WithParameters(("max_connections", $"{number}"));
 }

@@ -6,7 +6,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary><c>pg_wal</c> and tablespaces may lie elsewhere: the data directory links to them.</summary>
+/// <summary><c>pg_wal</c> and tablespaces may be symbolic links to directories outside the data directory.</summary>
 public class Links_of_a_data_directory
 {
     [Fact]
@@ -22,12 +22,13 @@ public class Links_of_a_data_directory
         var tablespace = await NewTablespaceAsync(a, "one");
         await a.StopAsync();
 
-        // As an agent leaves it that was killed while it moved them.
+        // Simulate an agent that was killed in the middle of the move.
         var moved = Path.Combine(wal + ".failed", "000000010000000000000001");
         Directory.CreateDirectory(wal + ".failed");
         File.Move(Path.Combine(wal, Path.GetFileName(moved)), moved);
 
-        TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop)); // a new attempt: its users were never made
+        // Bootstrap again. This is allowed because the first attempt never created the roles.
+        TestServer.Succeeds(await a.Server.InitializeAsync(TestServer.Stop));
 
         await a.StartAsync(asPrimary: true);
         Assert.Equal(wal + ".failed", RealPath(Path.Combine(aside, "pg_wal")));
@@ -55,7 +56,7 @@ public class Links_of_a_data_directory
         Assert.Equal(WalOf(b.Configuration), RealPath(Path.Combine(b.Options.DataDirectory, "pg_wal")));
         await b.StopAsync();
 
-        // As after an upgrade: the old cluster, which may still be needed, has its files in the same folder.
+        // After an upgrade, the old cluster may still be needed, and has its files in the same directory.
         var older = Directory.CreateDirectory(Path.Combine(mine, "PG_9.6_201608131")).FullName;
         TestServer.Succeeds(await b.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, TestServer.Stop));
         Assert.Equal([older], Directory.EnumerateFileSystemEntries(mine));
@@ -82,7 +83,7 @@ public class Links_of_a_data_directory
         Assert.Equal("1", await a.AskAsync("SELECT x FROM in_one"));
     }
 
-    /// <summary>As where <c>pg_wal</c> is a volume of its own.</summary>
+    /// <summary>This happens if <c>pg_wal</c> is a separate volume.</summary>
     [Fact]
     public async Task Are_all_left_as_they_are_when_one_of_the_folders_cannot_be_moved_aside()
     {
@@ -99,7 +100,8 @@ public class Links_of_a_data_directory
         await a.StopAsync();
 
         File.SetUnixFileMode(above, ReadAndEnter);
-        var failed = await a.Server.InitializeAsync(TestServer.Stop); // a new attempt, which moves what has served aside
+        // The second attempt moves the first cluster aside.
+        var failed = await a.Server.InitializeAsync(TestServer.Stop);
         File.SetUnixFileMode(above, ReadAndEnter | UnixFileMode.UserWrite);
 
         Assert.False(failed.Done);
@@ -125,26 +127,36 @@ public class Links_of_a_data_directory
         var tablespace = await NewTablespaceAsync(b, "one", mount);
         var second = await NewTablespaceAsync(b, "two");
 
-        // On one host it is the leader's own folder: a rewind that wrote there would ruin the leader.
+        // On a single host the path is the leader's own directory, and a rewind that wrote there would corrupt the
+        // leader.
         var refused = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
         Assert.Equal(RewindOutcome.NotPossible, refused.Outcome);
-        Assert.Contains($"{tablespace}, and there is {tablespace}/PG_", refused.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{tablespace}, and pg_rewind would collide with the local {tablespace}/PG_",
+            refused.Detail,
+            StringComparison.Ordinal
+        );
         Assert.Equal("1", await b.AskAsync("SELECT x FROM in_one"));
 
-        // On another host there is nothing of that name. Here the leader has to do without it for a moment.
+        // On another host the path would not exist. Simulate that by renaming the leader's directories.
         Directory.Move(tablespace, tablespace + " away");
         Directory.Move(second, second + " away");
         File.SetUnixFileMode(mount, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var waiting = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
         File.SetUnixFileMode(mount, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        Assert.Equal(RewindOutcome.NotBegun, waiting.Outcome); // so that it is tried again when an operator has helped
-        Assert.Contains($"{tablespace}. Create that folder here", waiting.Detail, StringComparison.Ordinal);
+        // The rewind is retried, so it succeeds once the operator has created the directory.
+        Assert.Equal(RewindOutcome.NotBegun, waiting.Outcome);
+        Assert.Contains($"{tablespace}. Create that directory", waiting.Detail, StringComparison.Ordinal);
 
-        // What an older version has left on both hosts would end pg_rewind too, after it had begun.
+        // Files that an older version left on both hosts would also make pg_rewind fail after it has begun.
         var older = Directory.CreateDirectory(Path.Combine(second, "PG_9.6_201608131")).FullName;
         var inTheWay = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
         Assert.Equal(RewindOutcome.NotPossible, inTheWay.Outcome);
-        Assert.Contains($"{second}, and there is {older} here", inTheWay.Detail, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{second}, and pg_rewind would collide with the local {older}",
+            inTheWay.Detail,
+            StringComparison.Ordinal
+        );
         Directory.Delete(older);
 
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
@@ -156,7 +168,7 @@ public class Links_of_a_data_directory
         );
     }
 
-    /// <summary>Whoever copies a data directory on one host copies its links too.</summary>
+    /// <summary>Copying a data directory on one host also copies its links.</summary>
     [Fact]
     public async Task Are_left_alone_and_nothing_is_started_when_another_server_uses_what_they_point_to()
     {
@@ -178,12 +190,12 @@ public class Links_of_a_data_directory
         );
         Assert.Equal(StartOutcome.Failed, start.Outcome);
         Assert.Contains(
-            $"points to {tablespace}, which the server in {a.Options.DataDirectory} uses too",
+            $"points to {tablespace}, which the server in {a.Options.DataDirectory} also uses",
             start.Detail,
             StringComparison.Ordinal
         );
 
-        // A server of another version has its own folder in the same place.
+        // A server of another major version has its own subdirectory, so it does not conflict.
         var version = Path.Combine(b.Options.DataDirectory, "PG_VERSION");
         var own = await File.ReadAllTextAsync(version, TestServer.Stop);
         await File.WriteAllTextAsync(version, "9.6\n", TestServer.Stop);

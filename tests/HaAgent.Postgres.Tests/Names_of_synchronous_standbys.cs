@@ -13,7 +13,7 @@ public class Names_of_synchronous_standbys
 {
     private const string Show = "SHOW synchronous_standby_names";
 
-    private static readonly ApplyPlan AsPrimary = new(IsPrimary: true, null, Force: false);
+    private static readonly ApplyPlan AsPrimary = new(IsPrimary: true, Follow: null, Force: false);
 
     [Fact]
     public async Task Are_in_force_at_once_and_kept_in_place_of_the_operators_own_until_the_mode_is_off()
@@ -25,7 +25,8 @@ public class Names_of_synchronous_standbys
         await SetAsync(a, "ANY 1 (\"node-1\",b)");
         Assert.Equal("ANY 1 (\"node-1\",b)", await a.AskAsync(Show));
         Assert.Equal("ANY 1 (\"node-1\",b)", (await a.ProbeAsync()).SynchronousStandbyNames);
-        Assert.False((await a.Server.ApplyAsync(AsPrimary, TestServer.Stop)).Reloaded); // the file is just what it would be written as
+        // The edited file is identical to a freshly generated one.
+        Assert.False((await a.Server.ApplyAsync(AsPrimary, TestServer.Stop)).Reloaded);
 
         await a.StopAsync();
         await a.StartAsync(asPrimary: true);
@@ -58,7 +59,7 @@ public class Names_of_synchronous_standbys
         await WaitsAsync(a);
         var position = await a.AskAsync("SELECT pg_current_wal_flush_lsn()");
         await Eventually.HoldsAsync(
-            "b has said that it has the commit",
+            "b has confirmed the commit",
             TestServer.Soon,
             async () =>
                 await a.AskAsync($"SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '{position}'") == "1",
@@ -66,7 +67,8 @@ public class Names_of_synchronous_standbys
         );
 
         await SetAsync(a, "b");
-        await commit.WaitAsync(TimeSpan.FromSeconds(3), TestServer.Stop); // it would say so again after 10 s
+        // Without new WAL, the standby's next reply would take 10 s.
+        await commit.WaitAsync(TimeSpan.FromSeconds(3), TestServer.Stop);
     }
 
     [Fact]
@@ -75,7 +77,7 @@ public class Names_of_synchronous_standbys
         await using var a = await TestServer.PrimaryAsync(dynamicConfig: Mode("on"));
         await a.StopAsync();
         await a.Server.StartAsync(
-            new(AsPrimary: true, null, CommitNames: "x"),
+            new(AsPrimary: true, Follow: null, CommitNames: "x"),
             TestServer.In(30),
             TestServer.Soon,
             TestServer.Stop
@@ -87,14 +89,15 @@ public class Names_of_synchronous_standbys
 
         await SetAsync(a, "2 (x,y)");
         await using var b = await a.ReplicaAsync("b", dynamicConfig: Mode("on"));
-        Assert.Equal(SyncNames.Placeholder, await b.AskAsync(Show)); // although its files were copied from the primary
+        // The placeholder replaces the value in the files copied from the primary.
+        Assert.Equal(SyncNames.Placeholder, await b.AskAsync(Show));
         await b.AskAsync("ALTER SYSTEM SET synchronous_standby_names = ''");
-        var promoted = await new JobSteps(
-            b.Server,
-            beforeStop: null!,
-            TestServer.Clock
-        ) // nothing is stopped
-        .PromoteAsync(new(default, TestServer.In(30), "ANY 1 (a,c)"), _ => { }, TestServer.Stop);
+        var steps = new JobSteps(b.Server, beforeStop: null!, TestServer.Clock);
+        var promoted = await steps.PromoteAsync(
+            new(default, TestServer.In(30), "ANY 1 (a,c)"),
+            _ => { },
+            TestServer.Stop
+        );
         Assert.IsType<JobResult.Done>(promoted);
         var next = b.AskAsync("CREATE TABLE u ()");
         await WaitsAsync(b);
@@ -166,7 +169,7 @@ public class Names_of_synchronous_standbys
             catch (PostgresException e)
                 when (e.SqlState is PostgresErrorCodes.SyntaxError or PostgresErrorCodes.InvalidParameterValue)
             {
-                // So says PostgreSQL's own parser of these names.
+                // PostgreSQL's own parser rejects this value.
             }
         }
 
@@ -182,11 +185,12 @@ public class Names_of_synchronous_standbys
         var standbys = new List<ChildProcess>();
         try
         {
-            foreach (var name in names.Append("stranger"))
+            foreach (var name in names.Append("unlisted"))
             {
                 var folder = Directory.CreateDirectory(Path.Combine(a.Folder, $"wal{standbys.Count}")).FullName;
+                var escapedName = name.Replace("'", "\\'", StringComparison.Ordinal);
                 var connection =
-                    $"host=127.0.0.1 port={a.Options.Port} user=replicator application_name='{name.Replace("'", "\\'", StringComparison.Ordinal)}'";
+                    $"host=127.0.0.1 port={a.Options.Port} user=replicator application_name='{escapedName}'";
                 standbys.Add(
                     ChildProcess.Start(
                         new(
@@ -205,13 +209,13 @@ public class Names_of_synchronous_standbys
             }
 
             await Eventually.HoldsAsync(
-                "all but the stranger count",
+                "all listed standbys are in the quorum",
                 TestServer.Soon,
                 async () =>
                     (await a.Server.ProbeAsync(TestServer.In(5), TestServer.Stop)).Sql
                         is SqlReading.Answered { WalSenders: { Length: 4 } senders }
                     && senders.All(sender =>
-                        sender.SyncState == (sender.ApplicationName == "stranger" ? "async" : "quorum")
+                        sender.SyncState == (sender.ApplicationName == "unlisted" ? "async" : "quorum")
                         && sender.Flushed.IsKnown
                     ),
                 TestServer.Stop
@@ -231,7 +235,7 @@ public class Names_of_synchronous_standbys
 
     private static JsonObject Mode(string mode, params (string Name, string Value)[] parameters)
     {
-        var configuration = A_configuration_change.Parameters(parameters);
+        var configuration = PostgresTestConfig.WithParameters(parameters);
         configuration["synchronous_mode"] = mode;
         return configuration;
     }

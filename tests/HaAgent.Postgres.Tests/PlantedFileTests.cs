@@ -54,7 +54,7 @@ public sealed class PlantedFileTests : IDisposable
         AssertReplaced(path, "started");
     }
 
-    /// <summary>On another thread, because opening a FIFO blocks.</summary>
+    /// <summary>Runs the write on another thread, because opening a FIFO blocks.</summary>
     private static Task RunAsync(Action write) =>
         Task.Run(write).WaitAsync(Timeout, TestContext.Current.CancellationToken);
 

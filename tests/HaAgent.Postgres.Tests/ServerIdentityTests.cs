@@ -3,7 +3,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>What identifies a copy of the data, and the standby behind a walsender.</summary>
+/// <summary>Tests the identifiers of a data directory and of the standby behind a walsender.</summary>
 public sealed class ServerIdentityTests
 {
     [Fact]

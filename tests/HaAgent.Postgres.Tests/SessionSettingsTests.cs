@@ -14,7 +14,8 @@ public class SessionSettingsTests
             configuration["postgresql"]!["parameters"]!["idle_session_timeout"] = "1ms"
         );
 
-        // The exemption needs the server's version. The regular probe reads it, but the first may precede the pid file.
+        // Disabling the timeout requires the server's version from the PID file, which the first probe may not have
+        // read yet.
         await WaitForRegularProbeAsync(server);
         await WaitForRegularProbeAsync(server);
 
@@ -29,7 +30,7 @@ public class SessionSettingsTests
     private static Task WaitForRegularProbeAsync(TestServer server)
     {
         var before = server.Server.Latest.Sql;
-        return Eventually.HoldsAsync("a regular probe is answered", TestServer.Soon, IsAnswered, TestServer.Stop);
+        return Eventually.HoldsAsync("a regular probe succeeds", TestServer.Soon, IsAnswered, TestServer.Stop);
 
         bool IsAnswered()
         {

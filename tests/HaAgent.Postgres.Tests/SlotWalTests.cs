@@ -7,7 +7,9 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>A replica that is younger than the position of a logical slot fetches what decoding needs.</summary>
+/// <summary>
+/// A replica that was created after a logical slot's <c>restart_lsn</c> fetches the files that decoding needs.
+/// </summary>
 public class SlotWalTests
 {
     private const string Changes = "('reports', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')";

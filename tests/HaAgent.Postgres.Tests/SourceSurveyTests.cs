@@ -16,7 +16,7 @@ public class SourceSurveyTests
             configuration["postgresql"]!["parameters"]!["archive_command"] = "exit 0";
         });
         await using var standby = await source.ReplicaAsync("b");
-        await A_diverged_server.ShareARowAsync(source, standby);
+        await Histories.ShareARowAsync(source, standby);
         Assert.Contains("still accepts writes", await LossAsync(standby, source), StringComparison.Ordinal);
 
         await source.StopAsync();
@@ -41,9 +41,9 @@ public class SourceSurveyTests
     {
         await using var primary = await TestServer.PrimaryAsync();
         await using var standby = await primary.ReplicaAsync("b");
-        await A_diverged_server.ShareARowAsync(primary, standby);
+        await Histories.ShareARowAsync(primary, standby);
 
-        // Its own source here, so that the positions are equal.
+        // Use the standby as its own source, so that the LSNs are equal.
         Assert.Contains("whose primary may have more", await LossAsync(standby, standby), StringComparison.Ordinal);
     }
 

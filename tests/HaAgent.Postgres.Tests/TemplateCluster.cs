@@ -7,7 +7,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Postgres.Tests;
 
 /// <summary>
-/// What all tests share: a process that is not root's, and a cluster to copy; initdb takes seconds, a copy does not.
+/// The assembly fixture. It switches from root to the service user, and provides a cluster that tests copy, which is
+/// much faster than initdb.
 /// </summary>
 public sealed class TemplateCluster : IDisposable
 {

@@ -4,7 +4,7 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Issues certificates and lists of revoked ones into a folder.</summary>
+/// <summary>A certificate authority that writes certificates and CRLs to a directory.</summary>
 internal sealed class TestAuthority
 {
     private readonly string _folder;
@@ -25,12 +25,13 @@ internal sealed class TestAuthority
         File = Write($"{name}.crt", _own.ExportCertificatePem());
     }
 
-    /// <summary>Its own certificate.</summary>
+    /// <summary>The path of the CA certificate.</summary>
     public string File { get; }
 
-    /// <param name="host">The name it is for.</param>
-    /// <param name="password">Of the key; null: it is not encrypted.</param>
-    /// <returns>Two files.</returns>
+    /// <summary>Issues a certificate.</summary>
+    /// <param name="host">The DNS name in the certificate.</param>
+    /// <param name="password">The password of the key, or null for an unencrypted key.</param>
+    /// <returns>The paths of the certificate and the key.</returns>
     public (string Certificate, string Key) Issue(string name, string host, string? password = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -53,14 +54,14 @@ internal sealed class TestAuthority
         );
     }
 
-    /// <summary>A directory with one list, under the name by which OpenSSL looks for it.</summary>
-    /// <param name="revokes">It names the certificate issued last.</param>
+    /// <summary>Creates a directory with one CRL under its OpenSSL hash name.</summary>
+    /// <param name="revokes">Whether the CRL revokes the most recently issued certificate.</param>
     public async Task<string> ListDirectoryAsync(string name, bool revokes)
     {
         var builder = new CertificateRevocationListBuilder();
         if (revokes)
         {
-            builder.AddEntry(_issued!); // the caller has had one issued
+            builder.AddEntry(_issued!);
         }
 
         var list = builder.Build(

@@ -11,7 +11,7 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>A local server under test in a folder of its own; whatever still runs in it at the end is killed.</summary>
+/// <summary>A local server under test in a temporary directory. Disposing it kills any remaining processes.</summary>
 internal sealed class TestServer : IAsyncDisposable
 {
     public static readonly TimeSpan Soon = TimeSpan.FromSeconds(30);
@@ -48,7 +48,7 @@ internal sealed class TestServer : IAsyncDisposable
 
     public ListLogger Log { get; }
 
-    /// <summary>Where the running server has its socket. It writes a relative name as it was given.</summary>
+    /// <summary>The socket directory of the running server. The PID file may contain a relative path.</summary>
     private string SocketFolder =>
         Path.GetFullPath(
             PostmasterPidFile.TryRead(Options.DataDirectory)?.SocketDirectory ?? Folder,
@@ -122,10 +122,11 @@ internal sealed class TestServer : IAsyncDisposable
         return new(server, options, configuration, folder, log, ownsFolder);
     }
 
-    /// <summary>A primary that runs and has its users.</summary>
-    /// <param name="change">Changes of its configuration; of users and bootstrap only with
-    /// <paramref name="fresh"/>.</param>
-    /// <param name="fresh">Created for this test; otherwise a copy of one that was created once.</param>
+    /// <summary>Starts a primary whose roles exist.</summary>
+    /// <param name="change">
+    /// Changes the configuration. Changes to users and bootstrap settings require <paramref name="fresh"/>.
+    /// </param>
+    /// <param name="fresh">Whether to run initdb instead of copying the template cluster.</param>
     public static async Task<TestServer> PrimaryAsync(
         string name = "a",
         Action<JsonObject>? change = null,
@@ -161,7 +162,7 @@ internal sealed class TestServer : IAsyncDisposable
         }
     }
 
-    /// <summary>A replica of this server that runs.</summary>
+    /// <summary>Creates and starts a replica of this server.</summary>
     public async Task<TestServer> ReplicaAsync(
         string name,
         Action<JsonObject>? change = null,
@@ -200,11 +201,12 @@ internal sealed class TestServer : IAsyncDisposable
     {
         Assert.True(Server.Signal(mode));
         Assert.True(await Server.WaitForExitAsync(In(30), TestServer.Stop), "the server did not stop within 30 s");
-        Assert.IsType<ServerProcess.None>(Server.Latest.Process); // whoever has waited for its end reads of it
+        // The reading must show the exit as soon as the wait returns.
+        Assert.IsType<ServerProcess.None>(Server.Latest.Process);
     }
 
-    /// <summary>A new agent for the same server, as after a restart of the agent.</summary>
-    /// <param name="meanwhile">Done while no agent is there.</param>
+    /// <summary>Simulates a restart of the agent by reopening the server.</summary>
+    /// <param name="meanwhile">Runs while no agent is attached.</param>
     public async Task RestartAgentAsync(Func<Task>? meanwhile = null)
     {
         await Server.DisposeAsync();
@@ -212,8 +214,8 @@ internal sealed class TestServer : IAsyncDisposable
         Server = await LocalPostgresServer.OpenAsync(Options, [], Clock, Log);
     }
 
-    /// <summary>One value, as the superuser through the socket.</summary>
-    /// <param name="password">Of the superuser, when it is not the configured one.</param>
+    /// <summary>Returns the first value of a query, run as the superuser through the socket.</summary>
+    /// <param name="password">The superuser's password, if it differs from the configured one.</param>
     public async Task<string?> AskAsync(string sql, string? password = null)
     {
         await using var source = DataSource(password);
@@ -235,12 +237,13 @@ internal sealed class TestServer : IAsyncDisposable
             }
         );
 
-    /// <summary>A probe that has seen nothing of this server yet, and is let in wherever it asks.</summary>
+    /// <summary>Creates a probe without any history. A rejected login fails the test.</summary>
     public PostgresProbe NewProbe()
     {
         var connections = new PostgresConnections(() => Server.Configuration);
         var complaint = new LoginComplaint(Assert.Fail, Clock);
-        return new(connections, complaint, new(new(connections, Clock), complaint, Clock), Clock);
+        var timelines = new ReplicaTimeline(new ReplayTimeline(connections, Clock), complaint, Clock);
+        return new PostgresProbe(connections, complaint, timelines, Clock);
     }
 
     public async Task<SqlReading.Answered> ProbeAsync() =>
@@ -253,7 +256,7 @@ internal sealed class TestServer : IAsyncDisposable
         Ports.Release(Options.Port);
         if (_ownsFolder)
         {
-            await Eventually.HoldsAsync("all processes of the folder have gone", Soon, () =>
+            await Eventually.HoldsAsync("all server processes have exited", Soon, () =>
                 ProcScan.MembersOf(Directory.GetDirectories(Folder)).Count == 0
             );
             Directory.Delete(Folder, recursive: true);
@@ -261,7 +264,7 @@ internal sealed class TestServer : IAsyncDisposable
     }
 }
 
-/// <summary>Keeps what was logged.</summary>
+/// <summary>Collects log lines for assertions.</summary>
 internal sealed class ListLogger : ILogger
 {
     private readonly ConcurrentQueue<string> _lines = new();

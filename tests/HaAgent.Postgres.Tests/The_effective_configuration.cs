@@ -12,7 +12,7 @@ public class The_effective_configuration
     [Fact]
     public void Lays_local_over_dynamic_over_defaults_and_keeps_controlled_parameters_to_the_dynamic()
     {
-        var local = Awkward_values.Minimal();
+        var local = PostgresTestConfig.CreateMinimal();
         local["postgresql"]!["parameters"] = new JsonObject
         {
             ["max_connections"] = 10,
@@ -83,7 +83,7 @@ public class The_effective_configuration
             given[name] = "nonsense";
         }
 
-        var configuration = Build(Awkward_values.Minimal(), new JsonObject { ["parameters"] = given });
+        var configuration = Build(PostgresTestConfig.CreateMinimal(), new JsonObject { ["parameters"] = given });
         Assert.Equal(ControlledParameters.Defaults.Count(), configuration.Warnings.Length);
         Assert.All(ControlledParameters.Defaults, pair => Assert.Equal(pair.Value, configuration.Controlled[pair.Key]));
     }
@@ -92,7 +92,7 @@ public class The_effective_configuration
     public void Moves_recovery_settings_out_of_the_parameters()
     {
         var configuration = Build(
-            Awkward_values.Minimal(),
+            PostgresTestConfig.CreateMinimal(),
             new JsonObject
             {
                 ["parameters"] = new JsonObject { ["restore_command"] = "cp %f %p" },
@@ -108,7 +108,7 @@ public class The_effective_configuration
     public void Applies_what_is_meant_for_one_role_only_there()
     {
         var configuration = Build(
-            Awkward_values.Minimal(),
+            PostgresTestConfig.CreateMinimal(),
             new JsonObject
             {
                 ["parameters"] = new JsonObject { ["work_mem"] = "1MB" },
@@ -120,11 +120,14 @@ public class The_effective_configuration
 
         Assert.Equal(
             ("1MB", "2MB"),
-            (configuration.Parameters(true)["work_mem"], configuration.Parameters(false)["work_mem"])
+            (
+                configuration.Parameters(isPrimary: true)["work_mem"],
+                configuration.Parameters(isPrimary: false)["work_mem"]
+            )
         );
-        Assert.Equal("100", configuration.Parameters(false)["max_connections"]);
-        Assert.Equal(["primary"], configuration.HbaLines(true));
-        Assert.Equal(["all"], configuration.HbaLines(false));
+        Assert.Equal("100", configuration.Parameters(isPrimary: false)["max_connections"]);
+        Assert.Equal(["primary"], configuration.HbaLines(isPrimary: true));
+        Assert.Equal(["all"], configuration.HbaLines(isPrimary: false));
         Assert.Equal(
             ["Role-based config attempted to override protected parameter 'max_connections', ignoring"],
             configuration.Warnings
@@ -135,7 +138,7 @@ public class The_effective_configuration
     public void Leaves_out_forbidden_options_and_says_so()
     {
         var configuration = Build(
-            Awkward_values.Minimal(),
+            PostgresTestConfig.CreateMinimal(),
             new JsonObject
             {
                 ["basebackup"] = new JsonArray(

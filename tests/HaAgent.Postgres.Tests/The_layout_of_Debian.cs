@@ -8,7 +8,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Configuration in one place, data in another, made by <c>pg_createcluster</c>: taken over as docs/debian.md says.</summary>
+/// <summary>
+/// Adopts clusters created by <c>pg_createcluster</c>, which separates configuration from data, as described in
+/// docs/debian.md.
+/// </summary>
 public sealed class The_layout_of_Debian : IAsyncDisposable
 {
     private string? _folder;
@@ -17,7 +20,7 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
     {
         if (_folder is not null)
         {
-            await Eventually.HoldsAsync("the servers have gone", TestServer.Soon, () =>
+            await Eventually.HoldsAsync("the servers have exited", TestServer.Soon, () =>
                 ProcScan.MembersOf(Directory.GetDirectories(Path.Combine(_folder, "lib"))).Count == 0
             );
             Directory.Delete(_folder, recursive: true);
@@ -44,7 +47,7 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         Assert.Equal(a.Options.DataDirectory, await a.AskAsync("SHOW data_directory"));
         Assert.Equal(Path.Combine(a.Options.ConfigDirectory, "pg_hba.conf"), await a.AskAsync("SHOW hba_file"));
         Assert.Equal("7s", await a.AskAsync("SHOW deadlock_timeout"));
-        Assert.Equal(Mode, File.GetUnixFileMode(conf)); // whoever could read the old one can read the new one
+        Assert.Equal(Mode, File.GetUnixFileMode(conf)); // The generated file keeps the mode of the original.
         Assert.Equal(
             hba,
             await File.ReadAllTextAsync(Path.Combine(a.Options.ConfigDirectory, "pg_hba.conf"), TestServer.Stop)
@@ -87,7 +90,7 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
             )
         );
 
-        // What is in the leader's conf.d stays there, but the folder has its effect here too.
+        // The files in the leader's conf.d are not copied, but the directory is still included on the replica.
         var folder = Path.Combine(b.Options.ConfigDirectory, "conf.d");
         Assert.Contains($"{folder} was created and is empty", b.Log.ToString(), StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(folder, "own.conf"), "deadlock_timeout = 7s\n", TestServer.Stop);
@@ -108,7 +111,8 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         Assert.Single(a.Log.Lines, line => line.Contains(advice, StringComparison.Ordinal));
 
         File.Delete(start);
-        Assert.Null(DebianBoot.FindRisk(a.Options)); // such a folder means nothing where Debian does not look
+        // A missing start.conf is harmless outside Debian's directory.
+        Assert.Null(DebianBoot.FindRisk(a.Options));
         Assert.Contains(
             $"{start} is missing",
             DebianBoot.FindRisk(a.Options, clusters: Path.Combine(a.Folder, "etc")),
@@ -116,7 +120,7 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         );
     }
 
-    /// <summary>The agent has taken over a server that runs, and that server is killed before the agent has started it once.</summary>
+    /// <summary>The agent has adopted a running server, which is killed before the agent has ever started it.</summary>
     [Fact]
     public async Task Is_found_by_the_crash_recovery_before_a_rewind_when_pg_ctlcluster_has_started_the_server()
     {
@@ -131,21 +135,21 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_read_binary_file(text) TO rewinder;
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean) TO rewinder;
             """
-        ); // as docs/debian.md says
+        ); // These grants are from docs/debian.md.
         await using var b = await a.ReplicaAsync("b", Configured(a.Folder, "b"));
         await Histories.DivergeAsync(a, b);
         a.Server.Kill();
         Assert.True(await a.Server.WaitForExitAsync(TestServer.In(10), TestServer.Stop));
+        var options =
+            $"\"-D\" \"{a.Options.DataDirectory}\" \"-c\" \"config_file={a.Options.ConfigDirectory}/postgresql.conf\"";
         await File.WriteAllTextAsync(
             Path.Combine(a.Options.DataDirectory, "postmaster.opts"),
-            $"""
-            {PostgresInstallation.BinDirectory}/postgres "-D" "{a.Options.DataDirectory}" "-c" "config_file={a.Options.ConfigDirectory}/postgresql.conf"
-
-            """,
+            $"{PostgresInstallation.BinDirectory}/postgres {options}\n",
             TestServer.Stop
         );
 
-        Assert.True((await b.Server.CompareAsync(b.Upstream, TestServer.Stop)).IsSameTimeline); // reads all that a comparison may ask for
+        // This confirms that the grants cover every query of the divergence check.
+        Assert.True((await b.Server.CompareAsync(b.Upstream, TestServer.Stop)).IsSameTimeline);
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Stop);
 
         Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
@@ -213,7 +217,7 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
         configuration["postgresql"]!.AsObject().Remove("config_dir");
         var options = PostgresOptions.Read(configuration, "demo", "a");
 
-        // Clusters of other users, whose files may not be read, stand before it.
+        // Add unreadable clusters of other users that sort before this one.
         var (hidden, closed) = (Path.Combine(a.Folder, "etc", "1", "hidden"), Path.Combine(a.Folder, "etc", "2"));
         Directory.CreateDirectory(hidden);
         await File.WriteAllTextAsync(Path.Combine(hidden, "postgresql.conf"), "", TestServer.Stop);
@@ -222,7 +226,7 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
 
         var found = LayoutCheck.Find(options, [], debian: Path.Combine(a.Folder, "etc"));
 
-        Directory.Delete(closed); // nobody could look into it to remove it with the rest
+        Directory.Delete(closed); // The recursive cleanup could not open this directory.
         Assert.EndsWith(
             $"is in {a.Options.ConfigDirectory}: set postgresql.config_dir to it",
             found,
@@ -234,7 +238,7 @@ public sealed class The_layout_of_Debian : IAsyncDisposable
     {
         Assert.SkipUnless(
             PostgresInstallation.IsDebians && UnixFile.IsExecutable("/usr/bin/pg_createcluster"),
-            "this PostgreSQL is not of a Debian package"
+            "this PostgreSQL was not installed from a Debian package"
         );
         var folder = _folder = TestServer.NewFolder();
         Directory.CreateDirectory(Path.Combine(folder, "etc"));

@@ -12,7 +12,7 @@ public class The_local_options
     [Fact]
     public void Are_read_with_their_defaults()
     {
-        var options = PostgresOptions.Read(Awkward_values.Minimal(), "demo", "a");
+        var options = PostgresOptions.Read(PostgresTestConfig.CreateMinimal(), "demo", "a");
         Assert.Equal(
             ("127.0.0.1", 5432, "/data/a", "/data/a"),
             (options.ListenAddresses, options.Port, options.DataDirectory, options.ConfigDirectory)
@@ -29,7 +29,7 @@ public class The_local_options
     [InlineData("db1", "db1", 5432)]
     public void Take_one_or_several_addresses_to_listen_on(string listen, string addresses, int port)
     {
-        var configuration = Awkward_values.Minimal();
+        var configuration = PostgresTestConfig.CreateMinimal();
         configuration["postgresql"]!["listen"] = listen;
         var options = PostgresOptions.Read(configuration, "demo", "a");
         Assert.Equal((addresses, port), (options.ListenAddresses, options.Port));
@@ -45,7 +45,7 @@ public class The_local_options
     [InlineData("postgresql.a 'b.command", "create_replica_methods", "a 'b")]
     public void Are_refused_by_the_name_of_the_setting(string setting, string key, string value)
     {
-        var configuration = Awkward_values.Minimal();
+        var configuration = PostgresTestConfig.CreateMinimal();
         configuration["postgresql"]![key] = value;
         var refusal = Assert.Throws<ConfigurationException>(() => PostgresOptions.Read(configuration, "demo", "a"));
         Assert.Equal(setting, refusal.Setting);
@@ -54,7 +54,7 @@ public class The_local_options
     [Fact]
     public void Refuse_what_initdb_must_not_be_told_and_a_method_that_cannot_be_called()
     {
-        var configuration = Awkward_values.Minimal();
+        var configuration = PostgresTestConfig.CreateMinimal();
         configuration["bootstrap"] = new JsonObject
         {
             ["initdb"] = new JsonArray("data-checksums", new JsonObject { ["pgdata"] = "/x" }),

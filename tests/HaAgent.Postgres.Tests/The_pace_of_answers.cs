@@ -23,7 +23,7 @@ public class The_pace_of_answers
             now += TimeSpan.FromMilliseconds(milliseconds);
         }
 
-        Assert.True(now + pace.PauseAt(now) - Start >= TimeSpan.FromSeconds(2), $"800 answers took {now - Start}");
+        Assert.True(now + pace.PauseAt(now) - Start >= TimeSpan.FromSeconds(2), $"800 probes took {now - Start}");
     }
 
     [Fact]

@@ -33,7 +33,9 @@ public class The_parameters_of_a_server
         Assert.Empty(_warnings);
     }
 
-    /// <summary>And not to what some other file says: it would differ from node to node.</summary>
+    /// <summary>
+    /// A controlled parameter must not fall back to another file, whose value could differ between nodes.
+    /// </summary>
     [Fact]
     public void That_are_refused_are_left_out_and_those_of_the_cluster_fall_to_their_default()
     {
@@ -91,7 +93,7 @@ public class The_parameters_of_a_server
             ]
         );
 
-        // PostgreSQL keeps three for superusers when nobody says how many.
+        // PostgreSQL reserves three connections for superusers by default.
         Assert.False(
             Of([("max_connections", "30"), ("reserved_connections", "27")]).Values.ContainsKey("reserved_connections")
         );

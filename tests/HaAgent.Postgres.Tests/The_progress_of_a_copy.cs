@@ -44,8 +44,9 @@ public class The_progress_of_a_copy
     }
 
     [Theory]
-    [InlineData("sleep 1000", "has done nothing")]
-    [InlineData("timeout 4 sha256sum /dev/zero", "exit code 124")] // as a restore does that compares old files
+    [InlineData("sleep 1000", "made no progress")]
+    // A delta restore also uses CPU without writing.
+    [InlineData("timeout 4 sha256sum /dev/zero", "exit code 124")]
     public async Task Ends_a_program_that_hangs_and_not_one_that_works_without_writing(string script, string end)
     {
         await using var a = await TestServer.OpenAsync();

@@ -4,7 +4,7 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Each file is also read by PostgreSQL itself: what it says is what counts.</summary>
+/// <summary>Compares the parser with PostgreSQL's own reading of the same files.</summary>
 public class The_reader_of_configuration_files
 {
     [Theory]

@@ -5,7 +5,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>PostgreSQL finds its data directory in its configuration file. A line there can lead it to another server's.</summary>
+/// <summary>
+/// A <c>data_directory</c> line in a configuration file can make PostgreSQL start another server's data.
+/// </summary>
 public class The_server_that_is_meant
 {
     [Fact]
@@ -45,7 +47,7 @@ public class The_server_that_is_meant
             var conf = Conf(folder, $"include_if_exists 'nothing'\ndata_directory '{old}'\n", file);
 
             var result = await a.Server.StartAsync(
-                new(true, null),
+                new(AsPrimary: true, Follow: null),
                 TestServer.In(30),
                 TestServer.Soon,
                 TestServer.Stop
@@ -117,7 +119,7 @@ public class The_server_that_is_meant
     private static void AssertNeverStarted(string old) =>
         Assert.False(File.Exists(Path.Combine(old, "postmaster.opts")), $"a server was started in {old}");
 
-    /// <summary>A server that has nothing to do with the one under test, in the same folder.</summary>
+    /// <summary>Creates an unrelated data directory next to the one under test.</summary>
     private static async Task<(string Folder, string Old)> OldServerAsync()
     {
         var folder = TestServer.NewFolder();

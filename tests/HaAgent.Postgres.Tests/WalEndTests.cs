@@ -147,7 +147,7 @@ public sealed class WalEndTests
         await b.StopAsync();
         Assert.Equal(new(new(1), flushed), await WalEndAsync(b));
 
-        // What a recycled file may hold there: the header of a record from the previous segment.
+        // Write what a recycled segment may contain at this position: the header of an older record.
         var leftover = new byte[24];
         BitConverter.TryWriteBytes(leftover, 64);
         BitConverter.TryWriteBytes(leftover.AsSpan(8), flushed.Value - SegmentSize - 40);
@@ -241,7 +241,10 @@ public sealed class WalEndTests
         Assert.Equal(new WalPosition(new(timeline), flushed), Initialized(server).WalEnd);
     }
 
-    /// <summary>Waits for the value without requesting a probe, and only by <c>Changed</c>, as the loop does.</summary>
+    /// <summary>
+    /// Waits for the WAL end through the <c>Changed</c> event alone, without requesting a probe, as the event loop
+    /// does.
+    /// </summary>
     private static async Task<WalPosition> WalEndAsync(TestServer server)
     {
         var end = new TaskCompletionSource<WalPosition>(TaskCreationOptions.RunContinuationsAsynchronously);

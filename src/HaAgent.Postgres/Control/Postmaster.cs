@@ -330,6 +330,6 @@ internal sealed class Postmaster : IDisposable
         }
     }
 
-    /// <param name="Directory">Device and inode of the tracked postmaster's working directory; zeros if unknown.</param>
+    /// <param name="Directory">The device and inode of the postmaster's working directory, or zeros if unknown.</param>
     private sealed record State(ServerProcess Process, HeldProcess? Held, Task Ended, (long, long) Directory = default);
 }

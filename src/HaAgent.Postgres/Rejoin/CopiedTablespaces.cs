@@ -37,7 +37,7 @@ internal sealed partial class CopiedTablespaces(ServerContext context)
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The base backup connects as another user, so it may succeed despite, for example, an unreadable certificate.
+            // The base backup connects as another user, so it may still succeed.
             var detail = e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message;
             context.Warn(
                 $"Could not list the tablespaces of {source.Host} as the user of postgresql.authentication.rewind ({detail}). "

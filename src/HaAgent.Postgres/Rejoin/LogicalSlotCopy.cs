@@ -82,7 +82,7 @@ internal sealed class LogicalSlotCopy(ServerContext context)
 
         if (places > 0)
         {
-            // Reading the slot files needs a separate privilege. Test it now, so that the server is not stopped in vain.
+            // Reading the slot files needs a separate privilege. Test it before the server is stopped for the copy.
             await QueryAsync(leader, PostgresQueries.SlotFilesOfLeader, found.Select(slot => slot.Name), stop);
         }
 
