@@ -200,11 +200,11 @@ internal sealed class ConfigurationApply(ServerContext context, ParameterKnowled
         (await session.QueryAsync(PostgresQueries.ConfigurationLoadedAt)) is [[double at]] ? at : 0;
 
     private static ApplyResult Succeeded(bool reloaded, ImmutableArray<PendingParameter> pending) =>
-        new(true, reloaded, pending, "");
+        new(Done: true, reloaded, pending, Detail: "");
 
     private ApplyResult Failed(bool reloaded, string detail)
     {
         PgLog.StepFailed(context.Log, "applying the configuration", detail);
-        return new(false, reloaded, [], detail);
+        return new ApplyResult(Done: false, reloaded, PendingRestart: [], detail);
     }
 }

@@ -86,7 +86,7 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
                 : (string?)entry?[1] ?? (string?)row[4] ?? "?";
             if (ParameterValue.ForPeople(next, about) is var text && text != old)
             {
-                pending.Add(new(name, old, text));
+                pending.Add(new PendingParameter(name, old, text));
                 if (IsByOthers(name, isOurs: row[5] is true, willBeOurs: entry?[5] is true, parameters))
                 {
                     byOthers.Add(name);
@@ -98,7 +98,7 @@ internal sealed class ConfigurationReport(SqlSession session, ServerContext cont
         {
             if (pending.All(entry => entry.Name != name))
             {
-                pending.Add(new(name, parameters.Values[name], wanted));
+                pending.Add(new PendingParameter(name, parameters.Values[name], wanted));
             }
         }
 

@@ -56,7 +56,7 @@ internal static class LayoutCheck
 
         return text.StartsWith("postgresql.", StringComparison.Ordinal)
             ? ConfigurationException.WithText(text.Split(' ')[0], value: null, text + ".")
-            : new(text + ".");
+            : new ConfigurationException(text + ".");
     }
 
     /// <summary>

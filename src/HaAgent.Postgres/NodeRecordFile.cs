@@ -120,7 +120,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 
     private static Timeline TimelineId(JsonElement value) =>
         value.GetUInt32() is <= Timeline.Limit and var id
-            ? new(id)
+            ? new Timeline(id)
             : throw new FormatException("A timeline is out of range.");
 
     private static string Text(JsonElement value) =>

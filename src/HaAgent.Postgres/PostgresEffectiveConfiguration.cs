@@ -182,7 +182,7 @@ public sealed class PostgresEffectiveConfiguration
     {
         ArgumentNullException.ThrowIfNull(local);
         ArgumentNullException.ThrowIfNull(dynamicConfig);
-        return new(
+        return new PostgresEffectiveConfiguration(
             local,
             EffectivePostgresql.Merge(dynamicConfig, local.Section),
             SyncSettings.Read(dynamicConfig).IsOn,

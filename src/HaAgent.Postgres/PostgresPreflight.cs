@@ -33,7 +33,7 @@ public static class PostgresPreflight
         if (UnixFile.CurrentUser == 0)
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "The agent runs as root, which PostgreSQL refuses: run it as the user that owns the data directory, usually postgres."
                 )
             );
@@ -68,7 +68,7 @@ public static class PostgresPreflight
             if (!UnixFile.IsWritable(above))
             {
                 problems.Add(
-                    new(
+                    new ConfigurationException(
                         Setting,
                         path,
                         $"does not exist and cannot be created: {above} is not writable for this user. Create an empty data directory owned by this user."
@@ -83,12 +83,12 @@ public static class PostgresPreflight
             UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
         if (!Directory.Exists(path))
         {
-            problems.Add(new(Setting, path, "is not a directory."));
+            problems.Add(new ConfigurationException(Setting, path, "is not a directory."));
         }
         else if (owner != UnixFile.CurrentUser)
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     Setting,
                     path,
                     string.Create(
@@ -101,7 +101,7 @@ public static class PostgresPreflight
         else if ((mode & Others) != 0 && File.Exists(Path.Combine(path, "PG_VERSION")))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     Setting,
                     path,
                     $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750."
@@ -110,7 +110,9 @@ public static class PostgresPreflight
         }
         else if (!UnixFile.IsWritable(path))
         {
-            problems.Add(new(Setting, path, "is not writable for its owner. Make its mode 0700 or 0750."));
+            problems.Add(
+                new ConfigurationException(Setting, path, "is not writable for its owner. Make its mode 0700 or 0750.")
+            );
         }
     }
 
@@ -120,7 +122,7 @@ public static class PostgresPreflight
         if (Directory.Exists(options.PassFile))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.pgpass",
                     options.PassFile,
                     "is a directory. Give the path of a file that the agent may write."
@@ -130,7 +132,7 @@ public static class PostgresPreflight
         else if (!UnixFile.IsWritable(directory))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.pgpass",
                     options.PassFile,
                     $"cannot be written: {directory} is not writable for this user."
@@ -140,7 +142,7 @@ public static class PostgresPreflight
         else if (IsOccupied(options.PassFile, directory) && PostmasterPidFileIsAbsent(options))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.pgpass",
                     options.PassFile,
                     "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."
@@ -169,7 +171,7 @@ public static class PostgresPreflight
         if (configuration.BinDirectory is { Length: > 0 } directory && !Directory.Exists(directory))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.bin_dir",
                     directory,
                     "does not exist. Give the directory of the PostgreSQL server executables."
@@ -184,7 +186,7 @@ public static class PostgresPreflight
             if (!UnixFile.IsExecutable(path))
             {
                 problems.Add(
-                    new(
+                    new ConfigurationException(
                         "postgresql.bin_dir",
                         configuration.BinDirectory,
                         $"does not contain '{Path.GetFileName(path)}' in '{where}'."
@@ -195,7 +197,11 @@ public static class PostgresPreflight
 
         if (Setsid.Find() is null)
         {
-            problems.Add(new("setsid was not found in $PATH, /usr/bin or /bin: install the package util-linux."));
+            problems.Add(
+                new ConfigurationException(
+                    "setsid was not found in $PATH, /usr/bin or /bin: install the package util-linux."
+                )
+            );
         }
     }
 
@@ -212,7 +218,7 @@ public static class PostgresPreflight
         if (!PostgresVersion.TryParse(result.Output, out var version))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.bin_dir",
                     configuration.BinDirectory,
                     $"{program} --version printed no version: {result.Complaint}"
@@ -224,7 +230,7 @@ public static class PostgresPreflight
         if (!version.IsSupported)
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.bin_dir",
                     configuration.BinDirectory,
                     $"contains PostgreSQL {version}; the supported versions are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
@@ -240,7 +246,7 @@ public static class PostgresPreflight
         )
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.data_dir",
                     options.DataDirectory,
                     $"contains a cluster of PostgreSQL {ofData.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade."
@@ -267,7 +273,7 @@ public static class PostgresPreflight
             if (address is not null && Obstacle(address, options.Port) is { } obstacle)
             {
                 problems.Add(
-                    new(
+                    new ConfigurationException(
                         "postgresql.listen",
                         string.Create(CultureInfo.InvariantCulture, $"{options.ListenAddresses}:{options.Port}"),
                         obstacle

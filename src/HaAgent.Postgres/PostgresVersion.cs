@@ -63,7 +63,7 @@ public readonly record struct PostgresVersion(int Number)
             return false;
         }
 
-        version = new((first * 10000) + second);
+        version = new PostgresVersion((first * 10000) + second);
         return true;
     }
 

@@ -208,7 +208,7 @@ internal sealed class PostmasterStart(
         stop.ThrowIfCancellationRequested();
         if (LastMoment.HasPassed(context.Clock, notAfter))
         {
-            return new(StartOutcome.TooLate, "the deadline for the start had passed");
+            return new StartResult(StartOutcome.TooLate, "the deadline for the start had passed");
         }
 
         if (!Spawn(setsid, program, environment))
@@ -220,7 +220,7 @@ internal sealed class PostmasterStart(
         {
             // Fencing began during this start, and may have searched for processes before the postmaster existed.
             context.Postmaster.Kill();
-            return new(StartOutcome.TooLate, "the node was fenced during the start");
+            return new StartResult(StartOutcome.TooLate, "the node was fenced during the start");
         }
 
         return await WaitUntilReadyAsync(until, log.Read, stop);
@@ -258,13 +258,13 @@ internal sealed class PostmasterStart(
                 && file.Pid == running.Pid
             )
             {
-                return new(StartOutcome.Running, "");
+                return new StartResult(StartOutcome.Running, "");
             }
 
             var left = until - context.Now;
             if (left <= TimeSpan.Zero)
             {
-                return new(StartOutcome.StillStarting, "the server is still starting up");
+                return new StartResult(StartOutcome.StillStarting, "the server is still starting up");
             }
 
             var pause = watch is null ? PollBlind : PollWatched;

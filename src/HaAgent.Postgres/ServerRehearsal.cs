@@ -178,7 +178,7 @@ public static class ServerRehearsal
     {
         if (!problems.Exists(found => found.Message.StartsWith($"{setting} = '{path}'", StringComparison.Ordinal)))
         {
-            problems.Add(new(setting, path, remedy));
+            problems.Add(new ConfigurationException(setting, path, remedy));
         }
     }
 }

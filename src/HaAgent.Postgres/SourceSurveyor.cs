@@ -34,7 +34,7 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
         var local = await observer.AnswerAsync(context.Now + Timeout, stop);
         var received = (local.Sql as SqlReading.Answered)?.Position ?? Lsn.Unknown;
         var endsWithShutdown = received.IsKnown && await EndsWithShutdownAsync(received, stop);
-        return new([.. hosts], received, endsWithShutdown);
+        return new SourceSurvey([.. hosts], received, endsWithShutdown);
     }
 
     private static Upstream SingleHost(Upstream source, string url) =>
@@ -54,7 +54,7 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
     {
         if (!UpstreamAddress.TryParse(host.ConnUrl, out var address))
         {
-            return new(host, SourceHostState.Rejected, Error: "its address is invalid");
+            return new SourceHost(host, SourceHostState.Rejected, Error: "its address is invalid");
         }
 
         try
@@ -70,7 +70,11 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException or SocketException or IOException)
         {
-            return new(host, Classify(e), Error: e is NpgsqlException sql ? SqlErrors.Describe(sql) : e.Message);
+            return new SourceHost(
+                host,
+                Classify(e),
+                Error: e is NpgsqlException sql ? SqlErrors.Describe(sql) : e.Message
+            );
         }
     }
 
@@ -78,7 +82,11 @@ internal sealed class SourceSurveyor(ServerContext context, Observer observer)
     {
         if (systemIdentifier != (context.Board.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier)
         {
-            return new(host, SourceHostState.Rejected, Error: $"it has another system identifier, {systemIdentifier}");
+            return new SourceHost(
+                host,
+                SourceHostState.Rejected,
+                Error: $"it has another system identifier, {systemIdentifier}"
+            );
         }
 
         var state = inRecovery ? SourceHostState.Standby : SourceHostState.Primary;

@@ -83,7 +83,7 @@ public sealed class UserCredentials
             }
         }
 
-        return new(
+        return new UserCredentials(
             string.IsNullOrEmpty(username) ? null : username,
             string.IsNullOrEmpty(password) ? null : password,
             connection.ToImmutable()

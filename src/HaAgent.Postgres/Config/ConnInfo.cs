@@ -183,7 +183,7 @@ internal sealed record UpstreamAddress(string Host, int Port, string? Database)
             return false;
         }
 
-        address = new(host, port, database.Length == 0 ? null : database);
+        address = new UpstreamAddress(host, port, database.Length == 0 ? null : database);
         return true;
     }
 }

@@ -113,7 +113,7 @@ internal sealed class ParameterCatalog : IParameterCatalog
                 fields[1]
             );
         var index = Index(rows);
-        return index.IsEmpty ? Nothing : new(index, isComplete: false);
+        return index.IsEmpty ? Nothing : new ParameterCatalog(index, isComplete: false);
     }
 
     /// <summary>Returns the parameters with invalid entries removed and out-of-range numbers clamped.</summary>

@@ -51,7 +51,7 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
             ? ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile, stop), installed.VersionText)
             : null;
         var catalog = kept ?? await binary.DescribeAsync(stop);
-        _known = new(installed.VersionText, catalog);
+        _known = new Known(installed.VersionText, catalog);
         return catalog;
     }
 
@@ -76,7 +76,7 @@ internal sealed class ParameterKnowledge(ServerBinary binary, string dataDirecto
                 (string)row[6]!
             ))
         );
-        _known = new(version, catalog);
+        _known = new Known(version, catalog);
         _complete = catalog;
         try
         {

@@ -81,7 +81,7 @@ internal sealed partial class ParameterTrial(
                     var result = await ReadAsync(directory, left, stop);
                     if (result.Succeeded)
                     {
-                        _last = new(program, text, refused);
+                        _last = new Verdict(program, text, refused);
                         break;
                     }
 

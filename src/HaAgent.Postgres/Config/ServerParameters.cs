@@ -61,7 +61,7 @@ internal sealed record ServerParameters(
             }
         }
 
-        return new(
+        return new ServerParameters(
             values.ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase),
             WithoutRefused(recovery, refused, warn).ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase),
             wanted.ToImmutable()

@@ -69,7 +69,7 @@ internal static unsafe partial class UnixFile
         const uint InodeNumber = 0x100;
         var buffer = stackalloc byte[256];
         return StatX(CurrentDirectory, path, 0, InodeNumber, buffer) == 0
-            ? new(*(ulong*)(buffer + 136), *(ulong*)(buffer + 32))
+            ? new FileIdentity(*(ulong*)(buffer + 136), *(ulong*)(buffer + 32))
             : default;
     }
 

@@ -40,7 +40,7 @@ internal sealed partial class FileWatch : IDisposable
             return null;
         }
 
-        return new(descriptor, events);
+        return new FileWatch(descriptor, events);
     }
 
     /// <summary>

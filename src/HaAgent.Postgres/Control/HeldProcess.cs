@@ -31,7 +31,7 @@ internal sealed class HeldProcess : IDisposable
     /// after this call, because the PID could be reused before it.
     /// </summary>
     public static HeldProcess? TryOpen(int pid, KernelEvents events) =>
-        PidFd.TryOpen(pid) is { } handle ? new(pid, handle, events) : null;
+        PidFd.TryOpen(pid) is { } handle ? new HeldProcess(pid, handle, events) : null;
 
     public bool Signal(int signal) => _handle.Send(signal);
 

@@ -39,7 +39,7 @@ internal sealed class LogTail
         }
 
         OwnFile.Ensure(path);
-        return new(path, length);
+        return new LogTail(path, length);
     }
 
     public string Read()

@@ -167,7 +167,7 @@ internal sealed class PgControlData(
 
     private static Timeline ReadTimeline(IReadOnlyDictionary<string, string> values, string name) =>
         uint.TryParse(values.GetValueOrDefault(name), NumberStyles.None, CultureInfo.InvariantCulture, out var timeline)
-            ? new(timeline)
+            ? new Timeline(timeline)
             : default;
 }
 
@@ -202,14 +202,14 @@ internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
             )
             {
                 var at = line.IndexOf(" desc: ", StringComparison.Ordinal);
-                records.Add(new(manager, position, previous, at < 0 ? "" : line[(at + 7)..].Trim()));
+                records.Add(new WalRecord(manager, position, previous, at < 0 ? "" : line[(at + 7)..].Trim()));
             }
         }
 
         // "error in WAL record at 0/1500028: invalid record length at 0/15000A0: wanted 24, got 0" (13 to 15),
         // "expected at least 24" (16 on).
         var end = Between(error + " ", "invalid record length at ", " ")?.TrimEnd(':');
-        return new(records, Lsn.TryParse(end, out var lsn) ? lsn : Lsn.Unknown);
+        return new WalDump(records, Lsn.TryParse(end, out var lsn) ? lsn : Lsn.Unknown);
     }
 
     private static string? Between(string text, string prefix, string suffix)

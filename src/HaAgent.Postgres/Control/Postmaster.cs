@@ -31,7 +31,7 @@ internal sealed class Postmaster : IDisposable
         };
         _events = events;
         _clock = clock;
-        _state = new(new ServerProcess.None(Instant.Now(clock)), Held: null, Task.CompletedTask);
+        _state = new State(new ServerProcess.None(Instant.Now(clock)), Held: null, Task.CompletedTask);
     }
 
     /// <summary>Raised on an arbitrary thread when a server process is found or has exited.</summary>
@@ -262,7 +262,7 @@ internal sealed class Postmaster : IDisposable
                 return false;
             }
 
-            _state = new(process, held, ended.Task);
+            _state = new State(process, held, ended.Task);
         }
 
         Changed?.Invoke();
@@ -292,7 +292,7 @@ internal sealed class Postmaster : IDisposable
         lock (_gate)
         {
             LastPid = held.Pid;
-            _state = new(new ServerProcess.None(Instant.Now(_clock)), Held: null, ended.Task);
+            _state = new State(new ServerProcess.None(Instant.Now(_clock)), Held: null, ended.Task);
             held.Dispose();
         }
 

@@ -67,7 +67,7 @@ internal sealed record PostmasterPidFile(
             "stopping" => PostmasterStatus.Stopping,
             _ => PostmasterStatus.Starting,
         };
-        return new(Math.Abs(pid), pid < 0, startedAt, port, Line(4), Line(5), status);
+        return new PostmasterPidFile(Math.Abs(pid), IsSingleUser: pid < 0, startedAt, port, Line(4), Line(5), status);
 
         string Line(int index) => index < lines.Length ? lines[index].Trim() : "";
     }

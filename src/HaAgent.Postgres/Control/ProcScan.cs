@@ -45,7 +45,7 @@ internal static partial class ProcScan
                 // Match at an argument boundary: a path may contain " --single".
                 var commandLine = ReadSmall(pid, "cmdline");
                 var isSingleUser = commandLine.AsSpan().IndexOf("\0--single"u8) >= 0;
-                found.Add(new(pid, ParentOf(pid), TitleFrom(commandLine), isSingleUser));
+                found.Add(new ProcEntry(pid, ParentOf(pid), TitleFrom(commandLine), isSingleUser));
             }
         }
 

@@ -32,7 +32,7 @@ internal sealed class ServerBinary(ProcessRunner runner, Func<PostgresEffectiveC
         var text = result.Output.Trim();
         // Remove the product name from output such as "postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)".
         text = text[(text.IndexOf(')', StringComparison.Ordinal) + 1)..].Trim();
-        _known = new(path, modified, version, text);
+        _known = new Known(path, modified, version, text);
         return _known;
     }
 

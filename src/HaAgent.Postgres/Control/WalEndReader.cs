@@ -35,7 +35,7 @@ internal static class WalEndReader
 
             // If the records end before the last page, an earlier page is corrupt, so assume that the last page is
             // full.
-            return new(segment.Timeline, new(end > last.Start ? end : last.End));
+            return new WalPosition(segment.Timeline, new Lsn(end > last.Start ? end : last.End));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

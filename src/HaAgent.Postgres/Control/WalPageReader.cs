@@ -91,7 +91,9 @@ internal sealed record WalPageReader(
 
         var page = new WalPage(header);
         var start = ((ulong)NamePart(name, 1) << 32) + ((ulong)NamePart(name, 2) * size);
-        return page.Start == start ? new(folder, new(NamePart(name, 0)), start, size, pageSize, page.Magic) : null;
+        return page.Start == start
+            ? new WalPageReader(folder, new Timeline(NamePart(name, 0)), start, size, pageSize, page.Magic)
+            : null;
     }
 
     private static bool AreValidSizes(uint segment, uint page) =>

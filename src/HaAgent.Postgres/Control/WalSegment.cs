@@ -76,7 +76,7 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
             var isInUse =
                 RandomAccess.Read(file, address, PageAddressOffset) == address.Length
                 && BinaryPrimitives.ReadUInt64LittleEndian(address) == start;
-            return isInUse ? new(path, new(Hex(name, 0)), new(start), size) : null;
+            return isInUse ? new WalSegment(path, new Timeline(Hex(name, 0)), new Lsn(start), size) : null;
         }
         catch (FileNotFoundException)
         {

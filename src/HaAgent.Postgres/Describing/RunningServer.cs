@@ -50,7 +50,7 @@ public sealed record RunningServer(
     {
         ArgumentNullException.ThrowIfNull(connection);
         var (version, settings, replicationUser) = await QueryAsync(connection, clock, stop);
-        return new(version, settings, replicationUser, ProgramsOf(settings["data_directory"]));
+        return new RunningServer(version, settings, replicationUser, ProgramsOf(settings["data_directory"]));
     }
 
     private static async Task<(
@@ -71,7 +71,7 @@ public sealed record RunningServer(
             var settings = await session.QueryAsync(PostgresQueries.ConfiguredSettings);
             var users = await session.QueryAsync(PostgresQueries.ReplicationUsers);
             return (
-                new((int)version[0][0]!),
+                new PostgresVersion((int)version[0][0]!),
                 settings.ToImmutableSortedDictionary(
                     row => (string)row[0]!,
                     row => row[1] as string ?? "",

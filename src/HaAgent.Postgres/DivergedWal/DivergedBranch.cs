@@ -40,11 +40,14 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
         var fork = common == 0 || isTwin ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
         if (fork == Unbounded)
         {
-            return new(Lsn.Unknown, local);
+            return new DivergedBranch(Lsn.Unknown, local);
         }
 
         var diverged = local.Where(range => range.End > fork);
-        return new(fork, [.. diverged.Select(range => range with { Start = Lsn.Max(range.Start, fork) })]);
+        return new DivergedBranch(
+            fork,
+            [.. diverged.Select(range => range with { Start = Lsn.Max(range.Start, fork) })]
+        );
     }
 
     public bool Contains(WalSegment segment) => Timelines.Any(range => range.Overlaps(segment));
@@ -64,7 +67,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
             }
             else
             {
-                ranges.Add(new(segment.Timeline, Lsn.Max(segment.Start, bounds.Start), end));
+                ranges.Add(new WalRange(segment.Timeline, Lsn.Max(segment.Start, bounds.Start), end));
             }
         }
 
@@ -102,11 +105,11 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
         var start = Lsn.Unknown;
         foreach (var line in history)
         {
-            ranges.Add(new(line.ParentTimeline, start, line.SwitchPoint));
+            ranges.Add(new WalRange(line.ParentTimeline, start, line.SwitchPoint));
             start = line.SwitchPoint;
         }
 
-        ranges.Add(new(newest, start, Unbounded));
+        ranges.Add(new WalRange(newest, start, Unbounded));
         return ranges.ToImmutable();
     }
 }

@@ -26,20 +26,20 @@ internal sealed partial class DivergedWalStore(string root)
         var member = FormattableString.Invariant($"{options.Scope}-{options.Name}-{options.Port}").Replace('/', '_');
         if (options.DivergedWal.Directory is { } configured)
         {
-            return new(Path.Combine(configured, member));
+            return new DivergedWalStore(Path.Combine(configured, member));
         }
 
         // An administrator may have created this directory for the agent below a parent that only root can write to.
         var sibling = options.DataDirectory + ".haagent-diverged-wal";
         if (options.CanHoldNeighbours || UnixFile.IsWritable(sibling))
         {
-            return new(sibling);
+            return new DivergedWalStore(sibling);
         }
 
         // The run directory is unsuitable, because a reboot empties it.
         home ??= Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         return UnixFile.IsWritable(home) && !DivergedWalOptions.IsWithin(home, options.DataDirectory)
-            ? new(Path.Combine(home, "haagent-diverged-wal", member))
+            ? new DivergedWalStore(Path.Combine(home, "haagent-diverged-wal", member))
             : null;
     }
 

@@ -28,7 +28,7 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
             position += position % (ulong)segmentSize == 0 ? LongPageHeader : ShortPageHeader;
         }
 
-        return new((position + remaining + 7) & ~7UL);
+        return new Lsn((position + remaining + 7) & ~7UL);
     }
 
     public string CommandLine(string directory, WalRange range) =>

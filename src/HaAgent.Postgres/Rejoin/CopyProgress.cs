@@ -109,7 +109,7 @@ internal sealed class CopyProgress(ServerContext context, TimeSpan every, TimeSp
     {
         try
         {
-            return new(
+            return new ByteCount(
                 new FileSystemEnumerable<long>(
                     context.DataDirectory,
                     (ref FileSystemEntry file) => file.Length,

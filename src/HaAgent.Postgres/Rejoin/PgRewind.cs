@@ -349,6 +349,6 @@ internal sealed class PgRewind(
             PgLog.StepFailed(context.Log, $"rewind ({outcome})", detail);
         }
 
-        return new(outcome, detail);
+        return new RewindResult(outcome, detail);
     }
 }

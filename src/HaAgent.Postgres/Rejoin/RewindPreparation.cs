@@ -46,7 +46,7 @@ internal sealed class RewindPreparation(ServerContext context)
             await session.ExecuteAsync("SET statement_timeout = 0");
             if (isRemote && await EnsureCheckpointAsync(session) is { } problem)
             {
-                return new(RewindOutcome.NotBegun, problem);
+                return new RewindResult(RewindOutcome.NotBegun, problem);
             }
 
             var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind);
@@ -63,14 +63,14 @@ internal sealed class RewindPreparation(ServerContext context)
         }
         catch (PostgresException e) when (IsAboutAFile(e.SqlState))
         {
-            return new(
+            return new RewindResult(
                 RewindOutcome.NotPossible,
                 $"the leader cannot read all files of its data directory, and pg_rewind has to copy them: {SqlErrors.Describe(e)}"
             );
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
-            return new(
+            return new RewindResult(
                 RewindOutcome.NotBegun,
                 $"the leader's files could not be listed: {(e is PostgresException refusal ? SqlErrors.Describe(refusal) : e.Message)}"
             );
@@ -157,7 +157,7 @@ internal sealed class RewindPreparation(ServerContext context)
                     .Select(name => Path.Combine(location, name))
                     .FirstOrDefault(path => path != location && Path.Exists(path))
                     is { } found
-                ? new(
+                ? new RewindResult(
                     RewindOutcome.NotPossible,
                     $"the leader has a tablespace in {location}, and pg_rewind would collide with the local {found}"
                 )
@@ -166,7 +166,7 @@ internal sealed class RewindPreparation(ServerContext context)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Nothing has changed yet and the operator can create the directory, so the rewind is retried.
-            return new(
+            return new RewindResult(
                 RewindOutcome.NotBegun,
                 $"the leader has a tablespace in {location}. Create that directory on this host, owned by the PostgreSQL user ({e.Message})"
             );
@@ -186,7 +186,7 @@ internal sealed class RewindPreparation(ServerContext context)
 
         if (UnixFile.Stat(path) is not var (owner, mode) || owner != UnixFile.CurrentUser)
         {
-            return new(
+            return new RewindResult(
                 RewindOutcome.NotPossible,
                 $"pg_rewind would have to overwrite {path}, which belongs to another user. Keep it outside of the data directory"
             );

@@ -87,7 +87,7 @@ internal static class SharedTimeline
         // Compare the end even if the start is equal: a copy of the server may have accepted writes since.
         var length = (int)Math.Min(PageSize, ((end.Value - 1) % SmallestFile) + 1);
         return length >= Enough
-            ? await IsAlikeAsync(dataDirectory, leader, timeline, new(end.Value - (ulong)length), length)
+            ? await IsAlikeAsync(dataDirectory, leader, timeline, new Lsn(end.Value - (ulong)length), length)
             : null;
     }
 

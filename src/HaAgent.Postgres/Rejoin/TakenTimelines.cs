@@ -35,7 +35,7 @@ internal static class TakenTimelines
         var passed = 0;
         for (var taken = current.Value + 1; taken < next.Value; taken++)
         {
-            var path = PathOf(dataDirectory, new(taken));
+            var path = PathOf(dataDirectory, new Timeline(taken));
             if (!File.Exists(path))
             {
                 AtomicFile.Write(

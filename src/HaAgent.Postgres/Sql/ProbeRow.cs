@@ -121,7 +121,7 @@ internal static class ProbeRow
         !row.IsDBNull(column) && Lsn.TryParse(row.GetString(column), out var lsn) ? lsn : Lsn.Unknown;
 
     private static Timeline Tli(DbDataReader row, int column) =>
-        row.IsDBNull(column) ? Timeline.Unknown : new((uint)row.GetInt32(column));
+        row.IsDBNull(column) ? Timeline.Unknown : new Timeline((uint)row.GetInt32(column));
 
     private static DateTimeOffset? Moment(DbDataReader row, int column) =>
         row.IsDBNull(column) ? null : Moment(row.GetDouble(column));

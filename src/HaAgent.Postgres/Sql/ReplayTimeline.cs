@@ -22,7 +22,7 @@ internal sealed class ReplayTimeline(PostgresConnections connections, TimeProvid
         {
             await using var connection = new PhysicalReplicationConnection(connections.LocalReplication(running));
             await connection.Open(either.Token);
-            return new((await connection.IdentifySystem(either.Token)).Timeline);
+            return new Timeline((await connection.IdentifySystem(either.Token)).Timeline);
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {

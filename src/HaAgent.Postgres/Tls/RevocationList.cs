@@ -62,7 +62,7 @@ internal sealed class RevocationList
                 serials.Add(Convert.ToHexString(revoked.ReadSequence().ReadIntegerBytes().Span));
             }
 
-            return new(signed, issuer, algorithm, signature, serials, nextUpdate);
+            return new RevocationList(signed, issuer, algorithm, signature, serials, nextUpdate);
         }
         catch (AsnContentException)
         {

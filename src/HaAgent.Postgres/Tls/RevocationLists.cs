@@ -27,10 +27,10 @@ internal sealed partial class RevocationLists
         var fromFile = file is null ? [] : Read(file);
         if (directory is null)
         {
-            return fromFile.Count == 0 ? null : new(fromFile, $"sslcrl ({file})");
+            return fromFile.Count == 0 ? null : new RevocationLists(fromFile, $"sslcrl ({file})");
         }
 
-        return new([.. fromFile, .. Hashed(directory).SelectMany(Read)], $"sslcrldir ({directory})");
+        return new RevocationLists([.. fromFile, .. Hashed(directory).SelectMany(Read)], $"sslcrldir ({directory})");
     }
 
     /// <summary>
