@@ -9,16 +9,18 @@ using HaAgent.Postgres.Control;
 
 namespace HaAgent.Postgres;
 
-/// <summary>Checks before the agent starts whether it can work here at all. Changes nothing.</summary>
+/// <summary>Checks at startup whether the agent can run PostgreSQL on this host. Changes nothing.</summary>
 public static class PostgresPreflight
 {
     private static readonly TimeSpan VersionWithin = TimeSpan.FromSeconds(10);
 
-    /// <summary>Programs without which the agent cannot do its work.</summary>
     private static readonly string[] Required = ["postgres", "initdb", "pg_controldata", "pg_basebackup"];
 
-    /// <summary>All mistakes found, each naming its setting, value and remedy; empty when there is none.</summary>
-    /// <param name="dynamicConfig">As far as known: it may name <c>bin_dir</c>.</param>
+    /// <summary>Runs all checks.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration known so far, which may set <c>bin_dir</c>.</param>
+    /// <returns>
+    /// One exception per problem, each naming the setting, its value and the remedy. Empty if there are no problems.
+    /// </returns>
     public static async Task<IReadOnlyList<ConfigurationException>> CheckAsync(
         PostgresOptions options,
         JsonObject dynamicConfig,
@@ -31,11 +33,11 @@ public static class PostgresPreflight
         if (UnixFile.CurrentUser == 0)
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "The agent runs as root, which PostgreSQL refuses: run it as the user that owns the data directory, usually postgres."
                 )
             );
-            return problems; // root may do everything, so checks of permissions would mean nothing
+            return problems; // Permission checks are meaningless for root.
         }
 
         var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
@@ -44,8 +46,7 @@ public static class PostgresPreflight
         CheckPrograms(configuration, problems);
         if (problems.Count == 0)
         {
-            await CheckVersionAsync(options, configuration, new ProcessRunner(clock), problems, stop)
-                .ConfigureAwait(false);
+            await CheckVersionAsync(options, configuration, new ProcessRunner(clock), problems, stop);
         }
 
         CheckListen(options, problems);
@@ -63,14 +64,14 @@ public static class PostgresPreflight
         var path = options.DataDirectory;
         if (UnixFile.Stat(path) is not var (owner, mode))
         {
-            var above = UnixFile.NearestFolder(Path.GetDirectoryName(path)!); // absolute, so it has one
+            var above = UnixFile.NearestFolder(Path.GetDirectoryName(path)!);
             if (!UnixFile.IsWritable(above))
             {
                 problems.Add(
-                    new(
+                    new ConfigurationException(
                         Setting,
                         path,
-                        $"does not exist and cannot be created: {above} is not writable for this user. Create the data directory, empty, and give it to the user."
+                        $"does not exist and cannot be created: {above} is not writable for this user. Create an empty data directory owned by this user."
                     )
                 );
             }
@@ -82,12 +83,12 @@ public static class PostgresPreflight
             UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
         if (!Directory.Exists(path))
         {
-            problems.Add(new(Setting, path, "is not a directory."));
+            problems.Add(new ConfigurationException(Setting, path, "is not a directory."));
         }
         else if (owner != UnixFile.CurrentUser)
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     Setting,
                     path,
                     string.Create(
@@ -100,7 +101,7 @@ public static class PostgresPreflight
         else if ((mode & Others) != 0 && File.Exists(Path.Combine(path, "PG_VERSION")))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     Setting,
                     path,
                     $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750."
@@ -109,7 +110,9 @@ public static class PostgresPreflight
         }
         else if (!UnixFile.IsWritable(path))
         {
-            problems.Add(new(Setting, path, "is not writable for its owner. Make its mode 0700 or 0750."));
+            problems.Add(
+                new ConfigurationException(Setting, path, "is not writable for its owner. Make its mode 0700 or 0750.")
+            );
         }
     }
 
@@ -119,7 +122,7 @@ public static class PostgresPreflight
         if (Directory.Exists(options.PassFile))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.pgpass",
                     options.PassFile,
                     "is a directory. Give the path of a file that the agent may write."
@@ -129,7 +132,7 @@ public static class PostgresPreflight
         else if (!UnixFile.IsWritable(directory))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.pgpass",
                     options.PassFile,
                     $"cannot be written: {directory} is not writable for this user."
@@ -139,7 +142,7 @@ public static class PostgresPreflight
         else if (IsOccupied(options.PassFile, directory) && PostmasterPidFileIsAbsent(options))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.pgpass",
                     options.PassFile,
                     "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."
@@ -168,10 +171,10 @@ public static class PostgresPreflight
         if (configuration.BinDirectory is { Length: > 0 } directory && !Directory.Exists(directory))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.bin_dir",
                     directory,
-                    "does not exist. Give the directory of the PostgreSQL server programs."
+                    "does not exist. Give the directory of the PostgreSQL server executables."
                 )
             );
             return;
@@ -183,7 +186,7 @@ public static class PostgresPreflight
             if (!UnixFile.IsExecutable(path))
             {
                 problems.Add(
-                    new(
+                    new ConfigurationException(
                         "postgresql.bin_dir",
                         configuration.BinDirectory,
                         $"does not contain '{Path.GetFileName(path)}' in '{where}'."
@@ -194,7 +197,11 @@ public static class PostgresPreflight
 
         if (Setsid.Find() is null)
         {
-            problems.Add(new("setsid was not found in $PATH, /usr/bin or /bin: install the package util-linux."));
+            problems.Add(
+                new ConfigurationException(
+                    "setsid was not found in $PATH, /usr/bin or /bin: install the package util-linux."
+                )
+            );
         }
     }
 
@@ -207,16 +214,14 @@ public static class PostgresPreflight
     )
     {
         var program = configuration.Tool("postgres");
-        var result = await runner
-            .RunAsync(new Command(program, ["--version"]), VersionWithin, stop)
-            .ConfigureAwait(false);
+        var result = await runner.RunAsync(new Command(program, ["--version"]), VersionWithin, stop);
         if (!PostgresVersion.TryParse(result.Output, out var version))
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.bin_dir",
                     configuration.BinDirectory,
-                    $"{program} --version does not tell a version: {result.Complaint}"
+                    $"{program} --version printed no version: {result.Complaint}"
                 )
             );
             return;
@@ -225,10 +230,10 @@ public static class PostgresPreflight
         if (!version.IsSupported)
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.bin_dir",
                     configuration.BinDirectory,
-                    $"holds PostgreSQL {version}; supported are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
+                    $"contains PostgreSQL {version}; the supported versions are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
                 )
             );
         }
@@ -236,24 +241,24 @@ public static class PostgresPreflight
         var versionFile = Path.Combine(options.DataDirectory, "PG_VERSION");
         if (
             UnixFile.IsReadable(versionFile)
-            && PostgresVersion.TryParse(
-                await File.ReadAllTextAsync(versionFile, stop).ConfigureAwait(false),
-                out var ofData
-            )
+            && PostgresVersion.TryParse(await File.ReadAllTextAsync(versionFile, stop), out var ofData)
             && ofData.Major != version.Major
         )
         {
             problems.Add(
-                new(
+                new ConfigurationException(
                     "postgresql.data_dir",
                     options.DataDirectory,
-                    $"holds a cluster of PostgreSQL {ofData.Major}, but the programs are those of {version.Major}. Correct postgresql.bin_dir, or upgrade."
+                    $"contains a cluster of PostgreSQL {ofData.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade."
                 )
             );
         }
     }
 
-    /// <summary>A port that another program uses. Our own server may use it, because it continues to run without an agent.</summary>
+    /// <summary>
+    /// Checks that the listen addresses can be bound. Skipped if the local server is running, because it keeps its port
+    /// while no agent runs.
+    /// </summary>
     private static void CheckListen(PostgresOptions options, List<ConfigurationException> problems)
     {
         var canonical = UnixFile.Canonical(options.DataDirectory) ?? options.DataDirectory;
@@ -264,14 +269,11 @@ public static class PostgresPreflight
 
         foreach (var host in options.ListenAddresses.Split(','))
         {
-            var address =
-                host is "*" ? IPAddress.Any
-                : IPAddress.TryParse(host, out var parsed) ? parsed
-                : null;
+            var address = ParseListenAddress(host);
             if (address is not null && Obstacle(address, options.Port) is { } obstacle)
             {
                 problems.Add(
-                    new(
+                    new ConfigurationException(
                         "postgresql.listen",
                         string.Create(CultureInfo.InvariantCulture, $"{options.ListenAddresses}:{options.Port}"),
                         obstacle
@@ -281,13 +283,24 @@ public static class PostgresPreflight
         }
     }
 
+    private static IPAddress? ParseListenAddress(string host)
+    {
+        if (host is "*")
+        {
+            return IPAddress.Any;
+        }
+
+        return IPAddress.TryParse(host, out var parsed) ? parsed : null;
+    }
+
+    /// <summary>Returns why the address cannot be bound, or null if it can.</summary>
     private static string? Obstacle(IPAddress address, int port)
     {
         try
         {
             using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-            // as PostgreSQL binds
-            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            // Use the same socket option as PostgreSQL.
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, optionValue: true);
             socket.Bind(new IPEndPoint(address, port));
             return null;
         }
@@ -295,7 +308,7 @@ public static class PostgresPreflight
         {
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"Port {port} is already in use. Stop what listens there, or choose another port."
+                $"Port {port} is already in use. Stop the process that listens on it, or choose another port."
             );
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable)
