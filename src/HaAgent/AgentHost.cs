@@ -18,10 +18,10 @@ using HaAgent.Systemd;
 
 namespace HaAgent;
 
-/// <summary>Creates all parts of the agent, connects them, and runs the agent to its end.</summary>
+/// <summary>Creates and connects all components of the agent, and runs the agent until it exits.</summary>
 internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
 {
-    /// <summary>How long the end of the agent waits for callbacks; the service manager is told a little more.</summary>
+    /// <summary>How long the shutdown waits for pending callbacks. systemd is asked to wait 50% longer.</summary>
     private static readonly TimeSpan LastCallbacks = TimeSpan.FromSeconds(10);
     private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
 
@@ -57,19 +57,25 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         _options = options;
         _log = log;
         _logger = log.CreateLogger("HaAgent.Host");
-        Status = new(SdNotify.FromEnvironment(), Clock, _logger);
+        Status = new ServiceStatus(SdNotify.FromEnvironment(), Clock, _logger);
         ThreadPoolFloor.Raise();
         var seed = Environment.TickCount ^ Environment.ProcessId;
-        _random = new(seed);
+        _random = new Random(seed);
         _settings = settings;
         _settings.User = this;
         _settings.Catalog = () => postgres.Catalog;
         _instance = instance;
         _postgres = postgres;
         var server = postgres.Configuration;
-        _identity = new(options.Local.Name, options.Local.Scope, server.ConnUrl, options.Rest.ApiUrl, server.ProxyUrl);
+        _identity = new NodeIdentity(
+            options.Local.Name,
+            options.Local.Scope,
+            server.ConnUrl,
+            options.Rest.ApiUrl,
+            server.ProxyUrl
+        );
         _guard = LeaseGuard.Open(options, () => _settings.Current.Ttl, Clock, log.CreateLogger("HaAgent.Guard"));
-        _mailbox = new(Clock);
+        _mailbox = new Mailbox(Clock);
         _dcs = EtcdDcs.Start(
             options.Etcd,
             Timing(_settings.Current),
@@ -78,29 +84,9 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
             log.CreateLogger("HaAgent.Dcs")
         );
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
-        _peers = new(Clock, log, options.Ctl);
-        _scripts = new(Clock, log.CreateLogger("HaAgent.Scripts"));
-        _rest = new(
-            new(
-                _identity.Name,
-                _identity.Scope,
-                _board,
-                _dcs,
-                _postgres,
-                _mailbox,
-                Clock,
-                log,
-                () => log.QueueLength,
-                () => log.RecordsLost
-            )
-            {
-                StoreRoundTrips = () => _dcs.RoundTrips,
-                Catalog = () => postgres.Catalog,
-                ReleaseMemory = ProcessResources.ReleaseMemory,
-            },
-            options.Rest,
-            settings.Publish
-        );
+        _peers = new PeersOverHttp(Clock, log, options.Ctl);
+        _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
+        _rest = new RestService(BuildRestInputs(), options.Rest, settings.Publish);
         HostLog.Starting(
             _logger,
             ProductVersion.Own,
@@ -111,7 +97,8 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         );
     }
 
-    /// <exception cref="ConfigurationException">Something prevents a start. Nothing was changed.</exception>
+    /// <summary>Locks the data directory against other agents, and creates the components.</summary>
+    /// <exception cref="ConfigurationException">The agent cannot start. Nothing was changed.</exception>
     public static async Task<AgentHost> OpenAsync(AgentOptions options, AgentLog log)
     {
         var settings = new SettingsSource(options, log.CreateLogger("HaAgent.Settings"));
@@ -123,44 +110,38 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
             log.CreateLogger("HaAgent.Postgres"),
             log.CreateLogger("HaAgent.Postgres.Postmaster")
         );
-        return new(options, log, settings, instance, postgres);
+        return new AgentHost(options, log, settings, instance, postgres);
     }
 
-    /// <summary>What the process that started the agent is told about it.</summary>
+    /// <summary>Reports the state of the agent to systemd.</summary>
     public ServiceStatus Status { get; }
 
+    /// <summary>Runs the startup checks and then the HA loop.</summary>
     /// <returns>The exit code of the process.</returns>
     public async Task<int> RunAsync()
     {
         try
         {
-            // A server that runs already may be a primary whose lease is running out. So the loop must start at once, whether the store answers
-            // or not. Only a node without a server, and without a deadline, can wait.
+            // A server that is already running may be a primary whose lease is about to expire, so the HA loop must
+            // start at once, even if the DCS is unreachable. Only a node without a running server can wait.
             var name = new NameCheck(_dcs, _dcs, _peers, DescribeNode(), Clock, _logger);
-            var oldStore = new OldStoreGate(
-                _dcs,
-                _options.Etcd,
-                _guard.Predecessor is not null || await _postgres.WasStartedByAnAgentAsync(),
-                Status,
-                Clock,
-                _logger
-            );
+            var context = new StartupContext(Status, Clock, _logger);
+            var hasPredecessor = _guard.Predecessor is not null || await _postgres.WasStartedByAnAgentAsync();
+            var oldStore = new OldStoreGate(_dcs, _options.Etcd, hasPredecessor, context);
             if (_postgres.Latest.IsRunning)
             {
-                var isTaken = name.IsTakenBesideServerAsync(_stop.Token); // ask both questions at the same time, because each may take a second
+                // Both checks run concurrently, because each may take a second.
+                var isTaken = name.IsTakenBesideServerAsync(_stop.Token);
                 await oldStore.PassBesideServerAsync(_stop.Token);
                 if (await isTaken)
                 {
-                    return 1; // the server is not touched
+                    return ExitCodes.ConfigurationError; // PostgreSQL keeps running.
                 }
             }
 
             var refusedWith = _postgres.Latest.IsRunning
                 ? null
-                : await new Joining(_dcs, oldStore, _postgres, name, Status, Clock, _logger).RefusedWithAsync(
-                    _rest,
-                    _stop.Token
-                );
+                : await new Joining(_dcs, oldStore, _postgres, name, context).RefusedWithAsync(_rest, _stop.Token);
             return refusedWith ?? await RunLoopAsync(name);
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -193,11 +174,49 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         _log.Apply(reloaded.Log);
         _guard.Watchdog.Use(reloaded.Watchdog);
         _peers.Use(reloaded.Ctl);
-        await _rest.ApplyAsync(reloaded.Rest, _stop.Token).ConfigureAwait(false);
-        await _dcs.UseAsync(reloaded.Etcd, _stop.Token).ConfigureAwait(false);
+        await _rest.ApplyAsync(reloaded.Rest, _stop.Token);
+        await _dcs.UseAsync(reloaded.Etcd, _stop.Token);
     }
 
     void ISettingsUser.ReloadEnds() => Status.ReloadEnds();
+
+    private RestInputs BuildRestInputs() =>
+        new()
+        {
+            Name = _identity.Name,
+            Scope = _identity.Scope,
+            Board = _board,
+            Dcs = _dcs,
+            Postgres = _postgres,
+            Mailbox = _mailbox,
+            Clock = Clock,
+            Logs = _log,
+            LogQueueLength = () => _log.QueueLength,
+            LogRecordsLost = () => _log.RecordsLost,
+            StoreRoundTrips = () => _dcs.RoundTrips,
+            Catalog = () => _postgres.Catalog,
+            ReleaseMemory = ProcessResources.ReleaseMemory,
+        };
+
+    private AgentParts BuildLoopParts(NodeRecordFile record) =>
+        new()
+        {
+            Identity = _identity,
+            Dcs = _dcs,
+            Postgres = _postgres,
+            Peers = _peers,
+            Guard = _guard,
+            Promises = new PromiseFile(_options.Postgres, Clock),
+            Record = record,
+            Scripts = _scripts,
+            Settings = _settings,
+            Board = _board,
+            Mailbox = _mailbox,
+            Clock = Clock,
+            Alarms = _alarms,
+            Random = new Random(_random.Next()),
+            Loggers = _log,
+        };
 
     private LocalNode DescribeNode() =>
         new(
@@ -218,26 +237,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
             Clock,
             _log.CreateLogger("HaAgent.Postgres")
         );
-        using var loop = new Agent(
-            new AgentParts
-            {
-                Identity = _identity,
-                Dcs = _dcs,
-                Postgres = _postgres,
-                Peers = _peers,
-                Guard = _guard,
-                Promises = new PromiseFile(_options.Postgres, Clock),
-                Record = record,
-                Scripts = _scripts,
-                Settings = _settings,
-                Board = _board,
-                Mailbox = _mailbox,
-                Clock = Clock,
-                Alarms = _alarms,
-                Random = new Random(_random.Next()),
-                Loggers = _log,
-            }
-        );
+        using var loop = new Agent(BuildLoopParts(record));
         loop.CycleCompleted += OnCycleCompleted;
         bool stopAsked;
         lock (_gate)
@@ -248,10 +248,11 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
 
         if (stopAsked)
         {
-            loop.RequestShutdown(); // the agent was asked to end before there was a loop
+            loop.RequestShutdown(); // The shutdown was requested before the loop existed.
         }
 
-        // A node without a server does not start when its API cannot listen. With a running server the loop must start first.
+        // Without a running server, the agent refuses to start if the REST API cannot listen. With a running server,
+        // the HA loop must start first.
         var serves = _postgres.Latest.IsRunning;
         if (!serves)
         {
@@ -282,22 +283,27 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
     }
 
     /// <summary>
-    /// Callbacks for the last change of the server may still have to run. If the server keeps running, nothing may delay another agent that
-    /// takes over.
+    /// Waits for the callbacks that report the last state change. If PostgreSQL keeps running, the agent exits at once
+    /// instead, so that it does not delay the agent that takes over.
     /// </summary>
     private async Task TellTheLastAsync()
     {
         if (!_postgres.Latest.IsRunning && _scripts.EndAsync(LastCallbacks) is { IsCompleted: false } told)
         {
-            Status.StillStopping("PostgreSQL is down; callbacks are being told", LastCallbacks * 1.5);
+            Status.StillStopping("PostgreSQL is stopped; waiting for callbacks", LastCallbacks * 1.5);
             await told;
         }
     }
 
-    /// <summary>Handles SIGHUP. It bypasses the mailbox, which may be full, because a signal is not retried.</summary>
+    /// <summary>
+    /// Handles SIGHUP. The reload bypasses the request queue, because the queue may be full and a signal is not
+    /// retried.
+    /// </summary>
     public void Reload() => _settings.ReloadLocal();
 
-    /// <summary>Begins the end of the agent; <see cref="RunAsync"/> returns when it has come. May be called more than once.</summary>
+    /// <summary>
+    /// Starts the shutdown. <see cref="RunAsync"/> returns when the shutdown is complete. May be called more than once.
+    /// </summary>
     public void Stop()
     {
         HostLog.ShuttingDown(_logger);

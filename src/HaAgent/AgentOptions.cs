@@ -8,23 +8,22 @@ using HaAgent.Postgres;
 
 namespace HaAgent;
 
-/// <summary>
-/// All settings that the agent reads from its local configuration, checked and typed. Each section belongs to the code that uses it.
-/// </summary>
-internal sealed record AgentOptions(
-    LocalConfiguration Local,
-    EtcdOptions Etcd,
-    PostgresOptions Postgres,
-    RestApiOptions Rest,
-    CtlOptions Ctl,
-    LogOptions Log,
-    BootstrapOptions Bootstrap,
-    string RunDirectory,
-    bool Guard,
-    WatchdogOptions Watchdog
-)
+/// <summary>The validated local configuration, with one typed object per section.</summary>
+internal sealed record AgentOptions
 {
-    /// <exception cref="ConfigurationException">The first mistake found: setting, value, remedy.</exception>
+    public required LocalConfiguration Local { get; init; }
+    public required EtcdOptions Etcd { get; init; }
+    public required PostgresOptions Postgres { get; init; }
+    public required RestApiOptions Rest { get; init; }
+    public required CtlOptions Ctl { get; init; }
+    public required LogOptions Log { get; init; }
+    public required BootstrapOptions Bootstrap { get; init; }
+    public required string RunDirectory { get; init; }
+    public required bool Guard { get; init; }
+    public required WatchdogOptions Watchdog { get; init; }
+
+    /// <summary>Reads and validates all sections.</summary>
+    /// <exception cref="ConfigurationException">A setting is invalid. Only the first error is reported.</exception>
     public static AgentOptions Load(LocalConfiguration local, IReadOnlyDictionary<string, string> environment)
     {
         var root = local.Root;
@@ -32,24 +31,25 @@ internal sealed record AgentOptions(
         var runDirectory = Configuration.Local.RunDirectory.Choose(local, environment);
         var postgres = PostgresOptions.Read(root, local.Scope, local.Name.Value, runDirectory);
         var rest = RestApiOptions.Read(root);
-        return new(
-            local,
-            EtcdOptions.Read(section, local.Scope, local.Namespace, local.Name.Value, sectionName),
-            postgres,
-            rest,
-            CtlOptions.Read(root),
-            LogOptions.Read(root),
-            BootstrapOptions.Read(root),
-            runDirectory,
-            ReadGuard(root),
-            WatchdogOptions.Read(root)
-        );
+        return new AgentOptions
+        {
+            Local = local,
+            Etcd = EtcdOptions.Read(section, local.Scope, local.Namespace, local.Name.Value, sectionName),
+            Postgres = postgres,
+            Rest = rest,
+            Ctl = CtlOptions.Read(root),
+            Log = LogOptions.Read(root),
+            Bootstrap = BootstrapOptions.Read(root),
+            RunDirectory = runDirectory,
+            Guard = ReadGuard(root),
+            Watchdog = WatchdogOptions.Read(root),
+        };
     }
 
     /// <summary>
-    /// These options after a reload: the sections that can change while the agent runs are read again.
+    /// Returns a copy in which the sections that can change at run time are read again from <paramref name="local"/>.
     /// </summary>
-    /// <exception cref="ConfigurationException">The first mistake found.</exception>
+    /// <exception cref="ConfigurationException">A setting is invalid. Only the first error is reported.</exception>
     public AgentOptions Reloaded(LocalConfiguration local) =>
         this with
         {
@@ -64,7 +64,7 @@ internal sealed record AgentOptions(
             Watchdog = WatchdogOptions.Read(local.Root),
         };
 
-    /// <summary><c>haagent.guard</c>: whether a second process watches the deadline. On unless switched off.</summary>
+    /// <summary>Reads <c>haagent.guard</c>, which enables the lease guard process. The default is on.</summary>
     internal static bool ReadGuard(JsonObject root) =>
         (root["haagent"] as JsonObject)?["guard"] switch
         {
@@ -76,7 +76,8 @@ internal sealed record AgentOptions(
     private static LocalConfiguration Reloadable(LocalConfiguration local)
     {
         LocalRules.RequireReloadable(local.Root);
-        _ = ReadGuard(local.Root); // only a start applies it, but that start must not fail
+        // The setting takes effect only at the next start, but an invalid value would make that start fail.
+        _ = ReadGuard(local.Root);
         return local;
     }
 
@@ -87,7 +88,7 @@ internal sealed record AgentOptions(
             : throw new ConfigurationException(
                 "etcd3",
                 null,
-                "is missing. Name the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379."
+                "is missing. List the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379."
             );
     }
 }

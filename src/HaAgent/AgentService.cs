@@ -5,21 +5,25 @@ using Microsoft.Extensions.Hosting.Systemd;
 
 namespace HaAgent;
 
-/// <summary>The agent as a service: the framework's host controls its start and its end, and what the service manager is told about both.</summary>
-/// <remarks>The HA loop has a thread of its own and does not depend on this code.</remarks>
+/// <summary>
+/// Runs the agent in the .NET generic host, which handles startup, shutdown and the related systemd notifications.
+/// </summary>
+/// <remarks>The HA loop runs on its own thread and does not depend on the host.</remarks>
 internal sealed class AgentService(AgentHost agent, IHostApplicationLifetime lifetime) : BackgroundService
 {
     private readonly IHostApplicationLifetime _lifetime = lifetime;
     private readonly TaskCompletionSource<int> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Builds the host and runs the agent until it exits.</summary>
     /// <returns>The exit code of the process.</returns>
-    /// <exception cref="Core.Settings.ConfigurationException">Something that the operator must correct.</exception>
+    /// <exception cref="Core.Settings.ConfigurationException">The operator must correct the configuration.</exception>
     public static async Task<int> RunAsync(AgentHost agent, ILoggerFactory log)
     {
-        // Without the framework's defaults: the configuration is one YAML file, which was read before, and no other file must be watched.
+        // Disable the host's default configuration sources and file watchers. The YAML configuration was already read.
         var builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Services.AddSingleton(log);
-        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan); // a last checkpoint takes time
+        // The shutdown checkpoint of PostgreSQL can take a long time.
+        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         if (agent.Status.IsEnabled)
         {
             builder.Services.AddSingleton<ISystemdNotifier>(agent.Status);
@@ -41,7 +45,7 @@ internal sealed class AgentService(AgentHost agent, IHostApplicationLifetime lif
         {
             if (service.ExecuteTask is null)
             {
-                return 0; // it was asked to end before it had begun
+                return 0; // The shutdown was requested before the agent started.
             }
         }
 
@@ -50,7 +54,9 @@ internal sealed class AgentService(AgentHost agent, IHostApplicationLifetime lif
         return code;
     }
 
-    /// <summary>The agent also runs when its start was cancelled. It then ends in the normal way and says how.</summary>
+    /// <summary>
+    /// Ignores cancellation, so that the agent always runs its normal shutdown and returns an exit code.
+    /// </summary>
     public override Task StartAsync(CancellationToken cancellationToken) => base.StartAsync(CancellationToken.None);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -59,7 +65,7 @@ internal sealed class AgentService(AgentHost agent, IHostApplicationLifetime lif
         {
             _ended.SetResult(await RunUntilStoppedAsync());
         }
-#pragma warning disable CA1031 // The exception is not lost: it decides the exit code. The host would log an operator's mistake with a stack trace.
+#pragma warning disable CA1031 // RunAsync rethrows it. The host would log a configuration error with a stack trace.
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -69,7 +75,7 @@ internal sealed class AgentService(AgentHost agent, IHostApplicationLifetime lif
 
     private async Task<int> RunUntilStoppedAsync()
     {
-        // Runs on the thread that gets the signal: a full thread pool must not delay the hand-over of a primary.
+        // The handlers run on the signal thread, so that a starved thread pool cannot delay the handover of a primary.
         using var stop = _lifetime.ApplicationStopping.Register(agent.Stop);
         using var reload = Handle(PosixSignal.SIGHUP, agent.Reload);
         using var interrupt = Handle(PosixSignal.SIGINT, _lifetime.StopApplication);
@@ -79,7 +85,7 @@ internal sealed class AgentService(AgentHost agent, IHostApplicationLifetime lif
     private static PosixSignalRegistration Handle(PosixSignal signal, Action handle) =>
         PosixSignalRegistration.Create(signal, context =>
         {
-            context.Cancel = true; // by default the process would end at once
+            context.Cancel = true; // Suppress the default action, which terminates the process.
             handle();
         });
 }

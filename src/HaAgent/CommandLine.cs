@@ -1,8 +1,8 @@
 namespace HaAgent;
 
-/// <summary>The daemon's own words. One of the modes may be given, in any place.</summary>
-/// <param name="ConfigPath">The configuration; where a generated one goes to.</param>
-/// <param name="Dsn">The server to describe, as libpq's programs take it.</param>
+/// <summary>The parsed command line of <c>haagent</c>. Options may appear in any order.</summary>
+/// <param name="ConfigPath">The configuration to read or, when one is generated, the file to write.</param>
+/// <param name="Dsn">The libpq connection string of the server that <c>--generate-config</c> describes.</param>
 internal sealed record CommandLine(
     string? ConfigPath,
     CommandLine.Mode Action,
@@ -28,10 +28,11 @@ internal sealed record CommandLine(
         Generate,
     }
 
-    /// <returns>Null with <paramref name="error"/> set when the words are off.</returns>
+    /// <summary>Parses the arguments.</summary>
+    /// <returns>Null if the arguments are invalid; <paramref name="error"/> then has the message.</returns>
     public static CommandLine? Parse(IReadOnlyList<string> words, out string error)
     {
-        var line = new CommandLine(null, Mode.Run, false, false);
+        var line = new CommandLine(ConfigPath: null, Mode.Run, IgnoreListenPort: false, Print: false);
         error = "";
         for (var i = 0; i < words.Count; i++)
         {

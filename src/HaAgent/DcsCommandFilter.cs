@@ -12,7 +12,10 @@ internal sealed partial class DcsCommandFilter(ILogger logger)
 
     private (string Ignored, bool StopsArchiving) _logged = ("", false);
 
-    /// <summary>A copy of the document without what this node must not apply. Logs each change of that set.</summary>
+    /// <summary>
+    /// Returns a copy of the dynamic configuration without the settings that this node must not apply. Logs the ignored
+    /// settings whenever they change.
+    /// </summary>
     public JsonObject Apply(JsonObject dynamic, LocalConfiguration local)
     {
         var ignored = CommandPolicy.Read(local.Root).ForbiddenIn(dynamic).ToList();

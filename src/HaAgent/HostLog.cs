@@ -1,6 +1,8 @@
 namespace HaAgent;
 
-/// <summary>What the process tells of itself. 6xxx.</summary>
+/// <summary>
+/// Log messages about the startup, the settings and the shutdown of the agent process. Event ids 6xxx.
+/// </summary>
 internal static partial class HostLog
 {
     [LoggerMessage(
@@ -29,14 +31,14 @@ internal static partial class HostLog
     [LoggerMessage(
         EventId = 6005,
         Level = LogLevel.Error,
-        Message = "The local configuration was not reloaded, the old one stays in force: {Problem}"
+        Message = "The local configuration was not reloaded; the previous one stays in effect: {Problem}"
     )]
     public static partial void ReloadRefused(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 6006,
         Level = LogLevel.Error,
-        Message = "Exception when setting dynamic_configuration: {Problem}; the old one stays in force"
+        Message = "Exception when setting dynamic_configuration: {Problem}; the previous one stays in effect"
     )]
     public static partial void DynamicConfigurationRefused(ILogger logger, string problem);
 
@@ -55,46 +57,44 @@ internal static partial class HostLog
     )]
     public static partial void Unsupported(ILogger logger, string setting, string value, bool holdsBack);
 
-    [LoggerMessage(EventId = 6008, Level = LogLevel.Information, Message = "Asked to end: shutting down")]
+    [LoggerMessage(EventId = 6008, Level = LogLevel.Information, Message = "Received a stop request: shutting down")]
     public static partial void ShuttingDown(ILogger logger);
 
     [LoggerMessage(
         EventId = 6009,
         Level = LogLevel.Critical,
-        Message = "Can't start; there is already a node named '{Name}' running at {Url}. Give this one a name of its own (name in its configuration)"
+        Message = "Can't start; there is already a node named '{Name}' running at {Url}. Set a unique name in the configuration of this node"
     )]
     public static partial void NameTaken(ILogger logger, string name, string url);
 
     [LoggerMessage(
         EventId = 6910,
         Level = LogLevel.Warning,
-        Message = "The DCS has keys of a member named '{Name}' at {Url}, and nothing shows that they are this node's. "
-            + "Leaving them alone: this agent joins if their lease expires, and exits if another agent renews it"
+        Message = "The DCS has keys of a member named '{Name}' at {Url}, and nothing shows that they are this node's. This agent joins if their lease expires, and exits if another agent renews it"
     )]
     public static partial void NameUndecided(ILogger logger, string name, string url);
 
     [LoggerMessage(
         EventId = 6220,
         Level = LogLevel.Error,
-        Message = "The members '{Other}' and '{Name}' would use one replication slot, {Slot}: only one of them can stream. Give one a name that differs in more than "
-            + "capitals, dots and dashes"
+        Message = "The members '{Other}' and '{Name}' would use the same replication slot, {Slot}, so only one of them can stream. Rename one so that the names differ in more than case, dots and dashes"
     )]
     public static partial void SlotShared(ILogger logger, string other, string name, string slot);
 
-    [LoggerMessage(EventId = 6010, Level = LogLevel.Information, Message = "haagent ended with exit code {Code}")]
+    [LoggerMessage(EventId = 6010, Level = LogLevel.Information, Message = "haagent exited with code {Code}")]
     public static partial void Ended(ILogger logger, int code);
 
     [LoggerMessage(
         EventId = 6011,
         Level = LogLevel.Error,
-        Message = "{Problem}; PostgreSQL is looked after without the REST API until it can listen"
+        Message = "{Problem}; managing PostgreSQL without the REST API until the API can listen"
     )]
     public static partial void RestNotStarted(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 6012,
         Level = LogLevel.Error,
-        Message = "Taking over or keeping changed settings failed unexpectedly; some of them may not be in force"
+        Message = "Applying or saving changed settings failed unexpectedly; some of them may not be in effect"
     )]
     public static partial void SettingsWorkBroke(ILogger logger, Exception exception);
 
@@ -104,8 +104,7 @@ internal static partial class HostLog
     [LoggerMessage(
         EventId = 6013,
         Level = LogLevel.Warning,
-        Message = "The service manager ends this agent when {WatchdogSec} s pass without a completed turn, but with "
-            + "loop_wait = {LoopWait} s turns may be that far apart: set WatchdogSec= of the unit to {Needed} s or more"
+        Message = "systemd kills this agent if no HA cycle completes within {WatchdogSec} s, which can happen with loop_wait = {LoopWait} s: set WatchdogSec= of the unit to {Needed} s or more"
     )]
     public static partial void WatchdogTooShort(ILogger logger, double watchdogSec, double loopWait, double needed);
 }

@@ -3,16 +3,20 @@ using HaAgent.Postgres;
 
 namespace HaAgent;
 
-/// <summary>Gets new settings without asking for them: the server, and after a reload the parts around the core.</summary>
+/// <summary>Receives changed settings on behalf of the components that do not poll for them.</summary>
 internal interface ISettingsUser
 {
-    /// <summary>A reload begins. <see cref="ReloadEnds"/> always follows, whether it succeeds or not.</summary>
+    /// <summary>
+    /// Called when a reload starts. <see cref="ReloadEnds"/> always follows, even if the reload fails.
+    /// </summary>
     void ReloadBegins();
 
-    /// <summary>New settings for the server. Called with the settings locked: it must not wait.</summary>
+    /// <summary>
+    /// Passes new settings to PostgreSQL. Called while the settings are locked, so it must not block.
+    /// </summary>
     void Configure(PostgresOptions local, JsonObject dynamicConfig);
 
-    /// <summary>Everything else that a reload changes.</summary>
+    /// <summary>Applies a reload to the other components, such as the log, the REST API and the DCS client.</summary>
     Task TakeOverAsync(AgentOptions reloaded);
 
     void ReloadEnds();

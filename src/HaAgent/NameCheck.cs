@@ -7,12 +7,12 @@ using HaAgent.Rest;
 namespace HaAgent;
 
 /// <summary>
-/// Finds out whether the DCS keys with this member's name belong to an earlier agent of this node, or to a second agent
-/// that was given the same name. Until that is known, this agent does not touch them.
+/// Determines whether the DCS keys with this member's name belong to a previous agent of this node, or to a second
+/// agent with the same name. This agent does not modify the keys until that is known.
 /// </summary>
 /// <remarks>
-/// <see cref="NameEvidence"/> usually decides at once. Otherwise the leases of the keys do: a live agent renews them,
-/// and those of a dead agent expire.
+/// <see cref="NameEvidence"/> usually decides at once. Otherwise the leases of the keys decide: a live agent renews its
+/// leases, and those of a dead agent expire.
 /// </remarks>
 internal sealed class NameCheck(
     IDcs dcs,
@@ -27,33 +27,38 @@ internal sealed class NameCheck(
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>With recorded leases, the probe only looks for a machine cloned with its run directory.</summary>
+    /// <summary>
+    /// If the leases are recorded locally, the probe only has to detect a machine that was cloned with its run
+    /// directory.
+    /// </summary>
     private static readonly TimeSpan ProbeTimeoutAfterRestart = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>The lease of a primary that runs here may be running out, so its agent cannot wait for long.</summary>
+    /// <summary>The lease of a local primary may be about to expire, so its agent cannot wait long.</summary>
     private static readonly TimeSpan PatienceBesideServer = TimeSpan.FromSeconds(1);
 
     private readonly RenewalDetector _renewals = new();
     private readonly TaskCompletionSource _undecided = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task<bool>? _answer;
 
-    /// <summary>Completes if the first probe did not decide, so that the check has to watch the leases.</summary>
+    /// <summary>Completes if the first probe was inconclusive, so that the check has to monitor the leases.</summary>
     public Task Undecided => _undecided.Task;
 
     private NodeName Name => node.Identity.Name;
 
-    /// <summary>Starts the check, or returns the one in progress. It waits for the DCS as long as necessary.</summary>
-    /// <returns>True if another agent has the name. That was logged, and the keys stay off limits.</returns>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <summary>Starts the check, or returns the one in progress. Waits indefinitely for the DCS.</summary>
+    /// <returns>
+    /// True if another agent uses the name. The conflict is logged, and this agent must not modify the keys.
+    /// </returns>
+    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was canceled.</exception>
     public Task<bool> IsTakenAsync(CancellationToken stop) => _answer ??= DecideAsync(stop);
 
     /// <summary>
-    /// For a node whose server runs. Without this check its agent would find its name in the leader key, believe that the key is its own from
-    /// before, and promote its server while the other agent's primary still writes.
+    /// Runs the check on a node where PostgreSQL is running. Without the check, the agent would mistake the leader key
+    /// for its own, and promote its server while the other agent's primary still accepts writes.
     /// </summary>
     /// <remarks>
-    /// If the check takes longer than a second, the loop starts in the meantime, but does not take over the leader key
-    /// before the answer: see <see cref="TellLaterAsync"/>.
+    /// Returns false if the check takes longer than a second. The HA loop then starts, but does not take over the
+    /// leader lock until the check completes; see <see cref="TellLaterAsync"/>.
     /// </remarks>
     public async Task<bool> IsTakenBesideServerAsync(CancellationToken stop)
     {
@@ -62,9 +67,10 @@ internal sealed class NameCheck(
     }
 
     /// <summary>
-    /// For an answer of the store that comes when the loop already runs. Ends with that answer, or when <paramref name="stop"/> is signalled.
+    /// Handles a result that arrives after the HA loop has started. Completes when the check does, or when
+    /// <paramref name="stop"/> is canceled.
     /// </summary>
-    /// <param name="taken">Called when another agent has the name.</param>
+    /// <param name="taken">Called if another agent uses the name.</param>
     public async Task TellLaterAsync(Action taken, CancellationToken stop)
     {
         try
@@ -76,7 +82,7 @@ internal sealed class NameCheck(
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            // The agent has ended before.
+            // The agent shut down before the check completed.
         }
     }
 
@@ -128,7 +134,10 @@ internal sealed class NameCheck(
         }
     }
 
-    /// <summary>A key without a lease was written by hand, so no running agent relies on it.</summary>
+    /// <summary>
+    /// Returns the lease ids of the leader key and the member key with this name. A key without a lease was written by
+    /// hand, so no running agent relies on it.
+    /// </summary>
     private HashSet<long> LeasesWithName(ClusterState cluster)
     {
         var leader = cluster.Leader is { } key && key.Name == Name ? key.LeaseId : 0;
@@ -142,7 +151,7 @@ internal sealed class NameCheck(
         var areRecorded = held.IsSubsetOf(node.RecordedLeases);
         if (Parse(member?.ApiUrl) is not { Scheme: "http" or "https" } api)
         {
-            return new() { Answer = ApiAnswer.None, AreLeasesRecorded = areRecorded };
+            return new NameEvidence { Answer = ApiAnswer.None, AreLeasesRecorded = areRecorded };
         }
 
         var answer = await peers.IdentifyAsync(api, areRecorded ? ProbeTimeoutAfterRestart : ProbeTimeout, stop);
@@ -154,7 +163,7 @@ internal sealed class NameCheck(
         };
         if (areRecorded)
         {
-            return evidence; // the addresses cannot change the result, and DNS may be slow
+            return evidence; // The addresses cannot change the result, and DNS may be slow.
         }
 
         return evidence with

@@ -7,28 +7,19 @@ using HaAgent.Systemd;
 namespace HaAgent;
 
 /// <summary>
-/// A section named <c>etcd</c> was written for etcd's v2 protocol. The cluster may still be led through it, in the same etcd, and the v3
-/// protocol does not show that. Then this agent must not create a second cluster.
+/// Prevents this agent from bootstrapping a second cluster beside one that is managed through the etcd v2 API. A
+/// section named <c>etcd</c> was written for that API, and v2 keys are not visible through the v3 API.
 /// </summary>
+/// <param name="hasPredecessor">HaAgent has managed this server before.</param>
 /// <remarks>
+/// While the result is unclear, the agent waits and does not touch a running server. That server may be the primary of
+/// the v2 cluster, and managing it would initialize a new cluster from it and acquire that cluster's leader lock.
 /// <para>
-/// While the answer is not clear, the agent waits. It does not touch a server that runs here, which may be the primary of the old cluster. An
-/// agent that managed it would create a new cluster from it and take its leader key.
-/// </para>
-/// <para>
-/// But a server that HaAgent has started, or whose lease is running out, needs its agent at once, because another node may lead by now. Its
-/// cluster uses the v3 protocol.
+/// The exception is a server that HaAgent started, or whose lease is about to expire. Its cluster uses the v3 API, and
+/// it needs the HA loop at once, because another node may be the leader by now.
 /// </para>
 /// </remarks>
-/// <param name="hasPredecessor">HaAgent has already managed this server.</param>
-internal sealed class OldStoreGate(
-    EtcdDcs dcs,
-    EtcdOptions options,
-    bool hasPredecessor,
-    ServiceStatus service,
-    TimeProvider clock,
-    ILogger logger
-)
+internal sealed class OldStoreGate(EtcdDcs dcs, EtcdOptions options, bool hasPredecessor, StartupContext context)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
@@ -40,34 +31,34 @@ internal sealed class OldStoreGate(
         Refuse,
     }
 
-    /// <summary>Whether the section was written for the old protocol.</summary>
+    /// <summary>Whether the configuration section was written for the v2 API.</summary>
     public bool IsNeeded => options.SectionName == "etcd";
 
-    /// <param name="cluster">What the v3 protocol shows; null: it did not answer.</param>
+    /// <param name="cluster">The cluster state read through the v3 API; null if that read failed.</param>
     internal static Verdict Judge(OldKeys old, ClusterState? cluster) =>
         old switch
         {
-            // The cluster has a leader in v3, so old keys do not matter.
+            // The cluster has a leader in v3, so v2 keys do not matter.
             _ when cluster is { IsUnlocked: false } => Verdict.Open,
             OldKeys.None => Verdict.Open,
 
-            // The old keys may be left from before the cluster was moved. Only v3 can tell.
+            // The v2 keys may be left over from before a migration. Only the v3 state can show that.
             _ when cluster is null => Verdict.Wait,
             OldKeys.Found => Verdict.Refuse,
 
-            // The cluster was created in v3. It must start again even if a member of etcd does not answer.
+            // The cluster was initialized in v3. It must be able to start even if an etcd member is unreachable.
             OldKeys.Unclear when cluster.HasValidInitialize => Verdict.Open,
             _ => Verdict.Wait,
         };
 
-    /// <summary>Asks once.</summary>
-    /// <returns>False: it is not known, ask again.</returns>
-    /// <exception cref="ConfigurationException">The cluster lives by the old protocol.</exception>
+    /// <summary>Runs the check once.</summary>
+    /// <returns>False if the result is unclear and the caller must retry.</returns>
+    /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
     public async Task<bool> IsOpenAsync(ClusterState? cluster, CancellationToken stop)
     {
         if (cluster is { IsUnlocked: false })
         {
-            return true; // old keys do not matter, and an agent that returns to its cluster must not lose time
+            return true; // Skip the v2 request, so that an agent that rejoins its cluster is not delayed.
         }
 
         var old = await dcs.AskOldKeysAsync(Patience, stop);
@@ -77,8 +68,8 @@ internal sealed class OldStoreGate(
                 throw Refusal(((OldKeys.Found)old).Url);
             case Verdict.Wait:
                 OldStoreLog.Waiting(
-                    logger,
-                    old is OldKeys.Unclear { Why: var why } ? why : $"v3 does not answer: {dcs.LastFailure}"
+                    context.Logger,
+                    old is OldKeys.Unclear { Why: var why } ? why : $"the v3 API is unavailable: {dcs.LastFailure}"
                 );
                 return false;
             default:
@@ -86,13 +77,15 @@ internal sealed class OldStoreGate(
         }
     }
 
-    /// <summary>For a node on which a server runs. Asks until the answer is clear, and does not touch the server.</summary>
-    /// <exception cref="ConfigurationException">The cluster lives by the old protocol. The server was not touched.</exception>
+    /// <summary>
+    /// Repeats the check until the result is clear, on a node where PostgreSQL is running. Does not touch the server.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
     public async Task PassBesideServerAsync(CancellationToken stop)
     {
         while (IsNeeded && !hasPredecessor)
         {
-            var reading = await dcs.ReadAsync(Instant.Now(clock) + Patience, stop);
+            var reading = await dcs.ReadAsync(Instant.Now(context.Clock) + Patience, stop);
             if (await IsOpenAsync((reading as DcsReading.Answered)?.Cluster, stop))
             {
                 return;
@@ -102,35 +95,32 @@ internal sealed class OldStoreGate(
         }
     }
 
-    /// <summary>Between two questions.</summary>
     public Task PauseAsync(CancellationToken stop)
     {
-        service.TurnCompleted("waiting: it is not clear whether this cluster lives in etcd's old protocol", Pause);
-        return Task.Delay(Pause, clock, stop);
+        context.Service.TurnCompleted("waiting: cannot determine whether this cluster uses the etcd v2 API", Pause);
+        return Task.Delay(Pause, context.Clock, stop);
     }
 
     private ConfigurationException Refusal(string url)
     {
         var keys = options.Keys.Prefix.TrimEnd('/');
-        return new(
+        return new ConfigurationException(
             "etcd",
             null,
-            $"this etcd holds the cluster's keys in its old v2 protocol ({url}): another agent may lead it there, unseen by this one, which "
-                + "would begin a second cluster beside it. To move it: pause the cluster and stop all its agents, name this section etcd3 in "
-                + "every file, start haagent on the primary's host, then on the others, and resume. If nothing uses these keys any more, remove them: "
-                + $"ETCDCTL_API=2 etcdctl rm --recursive {keys}"
+            $"this cluster has keys in the etcd v2 API ({url}). Another agent may be its leader there, and this agent would bootstrap a second cluster. "
+                + "To migrate: pause the cluster, stop all its agents, rename this section to etcd3 in every file, start haagent on the primary and then on the other nodes, and resume. "
+                + $"If the keys are no longer used, remove them: ETCDCTL_API=2 etcdctl rm --recursive {keys}"
         );
     }
 }
 
-/// <summary>Log messages about a store in which another agent may lead: event 3200.</summary>
+/// <summary>Log messages of <see cref="OldStoreGate"/>.</summary>
 internal static partial class OldStoreLog
 {
     [LoggerMessage(
         EventId = 3200,
         Level = LogLevel.Warning,
-        Message = "waiting: the section is named etcd, and it is not clear whether this cluster lives in etcd's old v2 protocol ({Detail}). "
-            + "If it does not, name the section etcd3"
+        Message = "waiting: the section is named etcd, and it is unclear whether this cluster uses the etcd v2 API ({Detail}). If it does not, rename the section to etcd3"
     )]
     public static partial void Waiting(ILogger logger, string detail);
 }

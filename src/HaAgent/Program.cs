@@ -12,11 +12,6 @@ namespace HaAgent;
 
 internal static class Program
 {
-    internal const int ExitConfiguration = 1;
-
-    private const int ExitUsage = 2;
-    private const int ExitLogFull = 5;
-
     private static readonly TimeSpan LogPatience = TimeSpan.FromSeconds(2);
 
     private static async Task<int> Main(string[] words)
@@ -30,7 +25,7 @@ internal static class Program
         if (CommandLine.Parse(words, out var error) is not { } line)
         {
             await Console.Error.WriteLineAsync(CommandLine.Usage + "\nhaagent: error: " + error);
-            return ExitUsage;
+            return ExitCodes.UsageError;
         }
 
         switch (line.Action)
@@ -56,7 +51,7 @@ internal static class Program
         {
             await Console.Error.WriteLineAsync(e.Message);
             await RestartPause.WaitAsync();
-            return ExitConfiguration;
+            return ExitCodes.ConfigurationError;
         }
     }
 
@@ -79,7 +74,7 @@ internal static class Program
 
         foreach (var variable in local.RecognisedVariables)
         {
-            // Some are secrets. No child process may inherit what only the agent needs.
+            // Some of these variables hold secrets, which child processes must not inherit.
             Environment.SetEnvironmentVariable(variable, null);
         }
 
@@ -97,16 +92,16 @@ internal static class Program
                 code = await AgentService.RunAsync(host, log);
             }
 
-            if (code == ExitConfiguration)
+            if (code == ExitCodes.ConfigurationError)
             {
                 await RestartPause.WaitAsync();
             }
 
-            return log.Close(LogPatience) || code != 0 ? code : ExitLogFull;
+            return log.Close(LogPatience) || code != 0 ? code : ExitCodes.LogIncomplete;
         }
         catch (ConfigurationException e) when (options.Log.IsJson || options.Log.Directory is not null)
         {
-            // The sentence is on standard error for the user who started it. This one is for the log.
+            // Main prints the error to standard error. Record it in the log file or the JSON log as well.
             HostLog.Refused(log.CreateLogger("HaAgent.Host"), e.Message);
             throw;
         }

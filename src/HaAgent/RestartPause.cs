@@ -1,15 +1,17 @@
 namespace HaAgent;
 
-/// <summary>
-/// The service manager starts an agent again at once, which is necessary beside a running server. But the reason why one agent did not start
-/// will most likely stop the next one too. Without a pause they would keep the machine busy and fill its log.
-/// </summary>
+/// <summary>Delays the exit of an agent that failed to start.</summary>
+/// <remarks>
+/// systemd restarts the agent immediately, which a running server requires. But an error that prevented one start will
+/// probably prevent the next, and without a delay the restarts would waste CPU and fill the log.
+/// </remarks>
 internal static class RestartPause
 {
     private static readonly TimeSpan BeforeNextTry = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Call it before the process ends with an error. Does nothing without a service manager, because then an operator waits for the answer.
+    /// Call before the process exits with an error. Does nothing outside systemd, where an operator is waiting for the
+    /// result.
     /// </summary>
     public static Task WaitAsync() =>
         Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 0 }

@@ -10,10 +10,13 @@ using HaAgent.Runtime;
 
 namespace HaAgent;
 
-/// <summary>The settings in force. The local configuration overrides the document in the store, which overrides the defaults.</summary>
+/// <summary>
+/// Provides the effective settings. The local configuration overrides the dynamic configuration in the DCS, which
+/// overrides the defaults.
+/// </summary>
 /// <remarks>
-/// The loop reads them on its own thread, so nothing here may touch a disk there. The thread pool writes the cache file and reads the local
-/// files, and the result replaces the old settings.
+/// The HA loop calls this class on the event loop thread, where disk access is not allowed. The cache file is written
+/// and the local files are read on the thread pool.
 /// </remarks>
 internal sealed class SettingsSource : ISettingsSource
 {
@@ -32,11 +35,13 @@ internal sealed class SettingsSource : ISettingsSource
     private AgentOptions _options;
     private CheckedConfig _dynamic;
 
-    /// <summary>The document from the DCS that <see cref="_dynamic"/> was made from; null before the first.</summary>
+    /// <summary>The DCS document from which <see cref="_dynamic"/> was derived; null until one was read.</summary>
     private JsonObject? _stored;
     private IParameterCatalog? _catalog;
 
-    /// <summary>False while <see cref="_dynamic"/> may hold guesses in place of last good values.</summary>
+    /// <summary>
+    /// False while <see cref="_dynamic"/> may contain fallback values because the last good values are unknown.
+    /// </summary>
     private bool _hasLastGood;
     private List<(string Problem, string Consequence)> _invalidLogged = [];
     private long _serial;
@@ -47,15 +52,17 @@ internal sealed class SettingsSource : ISettingsSource
     private string? _noticesLogged;
     private string? _apiUrl;
 
+    /// <param name="constants">
+    /// The constants against which the timing settings are checked; null uses <see cref="OwnConstants"/>.
+    /// </param>
     /// <exception cref="ConfigurationException">
-    /// The dynamic configuration known here is refused: nothing could be kept instead.
+    /// The cached or bootstrap dynamic configuration is invalid, and there is no previous one to fall back on.
     /// </exception>
-    /// <param name="constants">The times must fit these constants; null: this program's own.</param>
     public SettingsSource(AgentOptions options, ILogger logger, SafetyConstants? constants = null)
     {
         _options = options;
         _logger = logger;
-        _commands = new(logger);
+        _commands = new DcsCommandFilter(logger);
         _constants = constants ?? OwnConstants;
         var cached = ReadCache();
         if (cached is null && options.Bootstrap.Errors is [var error, ..])
@@ -63,13 +70,13 @@ internal sealed class SettingsSource : ISettingsSource
             throw error;
         }
 
-        // With a cached copy the cluster exists, and an old mistake in bootstrap.dcs must not keep its agent down.
+        // A cached copy means that the cluster exists, so an old error in bootstrap.dcs must not prevent the start.
         foreach (var notice in options.Bootstrap.Errors.Select(e => e.Message).Concat(options.Bootstrap.Warnings))
         {
             HostLog.Notice(logger, notice);
         }
 
-        _dynamic = cached ?? new(options.Bootstrap.Dcs, []);
+        _dynamic = cached ?? new CheckedConfig(options.Bootstrap.Dcs, []);
         _hasLastGood = cached is not null && !cached.Critical.Any();
         _current = Read(_dynamic.Document, options.Local) switch
         {
@@ -79,10 +86,12 @@ internal sealed class SettingsSource : ISettingsSource
         };
     }
 
-    /// <summary>Set once, before anything can change.</summary>
+    /// <summary>Set once during startup, before the settings can change.</summary>
     public ISettingsUser? User { get; set; }
 
-    /// <summary>Returns the local server's parameter catalog, or null. Set once, before anything can change.</summary>
+    /// <summary>
+    /// Returns the parameter catalog of the local server, or null if it is unknown. Set once during startup.
+    /// </summary>
     public Func<IParameterCatalog?> Catalog { get; set; } = static () => null;
 
     /// <summary>Raised on any thread when <see cref="Current"/> was replaced by a reload of the local files.</summary>
@@ -101,7 +110,7 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>A copy of the dynamic configuration in force.</summary>
+    /// <summary>A copy of the effective dynamic configuration.</summary>
     public JsonObject Dynamic
     {
         get
@@ -125,7 +134,7 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>Where the other members reach this one from now on.</summary>
+    /// <summary>Sets the URL at which the other members reach this member's REST API.</summary>
     public void Publish(string apiUrl)
     {
         lock (_gate)
@@ -138,7 +147,8 @@ internal sealed class SettingsSource : ISettingsSource
     }
 
     /// <summary>
-    /// Keeps the dynamic configuration beside the data, if it changed since: called when there is a data directory.
+    /// Saves the dynamic configuration in the data directory if it has changed. Call only when the data directory
+    /// exists.
     /// </summary>
     public void SaveIfChanged()
     {
@@ -166,19 +176,22 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>One after the other, on the pool. The task never fails, because nobody awaits the last one.</summary>
+    /// <summary>
+    /// Runs <paramref name="work"/> on the thread pool after <paramref name="before"/>. The task never fails, because
+    /// the last task of the chain is not awaited.
+    /// </summary>
     private async Task AfterAsync(Task before, Func<Task> work)
     {
         await before.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            await work().ConfigureAwait(false);
+            await work();
         }
         catch (OperationCanceledException)
         {
-            // The agent ends, and nobody needs this change any more.
+            // The agent is shutting down, so the change is no longer needed.
         }
-#pragma warning disable CA1031 // It is logged at once, with its stack trace. A mistake in this program is no reason to fence a primary.
+#pragma warning disable CA1031 // The exception is logged. A bug here is no reason to fence a primary.
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -197,8 +210,8 @@ internal sealed class SettingsSource : ISettingsSource
                 HostLog.NothingReloaded(_logger);
             }
 
-            // All sections are read before any is used, so a mistake in one changes nothing. The server's files are written again even without a
-            // difference, because somebody may have edited them.
+            // All sections are read before any is applied, so an error in one changes nothing. The PostgreSQL
+            // configuration files are rewritten even if nothing changed, because they may have been edited by hand.
             var options = fresh is null ? _options : _options.Reloaded(fresh);
             lock (_gate)
             {
@@ -212,7 +225,7 @@ internal sealed class SettingsSource : ISettingsSource
             }
 
             Changed?.Invoke();
-            await (User?.TakeOverAsync(options) ?? Task.CompletedTask).ConfigureAwait(false);
+            await (User?.TakeOverAsync(options) ?? Task.CompletedTask);
         }
         catch (ConfigurationException e)
         {
@@ -224,10 +237,10 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>The dynamic configuration to apply. The cache keeps the unfiltered one.</summary>
+    /// <summary>Returns the dynamic configuration to apply. The cache file keeps the unfiltered version.</summary>
     private JsonObject Copy() => _commands.Apply(_dynamic.Document, _options.Local);
 
-    /// <returns>True when the settings were replaced.</returns>
+    /// <returns>False if the new settings were rejected.</returns>
     private bool Swap(CheckedConfig dynamic, LocalConfiguration local, bool isReload = false)
     {
         switch (Read(dynamic.Document, local))
@@ -250,13 +263,20 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>Times for which the safety arithmetic of this program does not hold are refused like any other mistake.</summary>
-    private HaSettingsReading Read(JsonObject dynamic, LocalConfiguration local) =>
-        HaSettingsReader.Read(_commands.Apply(dynamic, local), local.ToLocalSettings()) is var reading
-        && reading is HaSettingsReading.Accepted accepted
-        && SafetyProof.Problem(accepted.Settings, _constants) is { } problem
-            ? new HaSettingsReading.Rejected(problem)
-            : reading;
+    /// <summary>Reads the settings, and rejects timing settings for which the safety proof does not hold.</summary>
+    private HaSettingsReading Read(JsonObject dynamic, LocalConfiguration local)
+    {
+        var reading = HaSettingsReader.Read(_commands.Apply(dynamic, local), local.ToLocalSettings());
+        if (
+            reading is HaSettingsReading.Accepted accepted
+            && SafetyProof.Problem(accepted.Settings, _constants) is { } problem
+        )
+        {
+            return new HaSettingsReading.Rejected(problem);
+        }
+
+        return reading;
+    }
 
     private HaSettings Noted(HaSettingsReading.Accepted accepted)
     {
@@ -304,7 +324,7 @@ internal sealed class SettingsSource : ISettingsSource
             ? CheckedConfig.Of(cached, _options.Bootstrap.Dcs)
             : null;
 
-    /// <summary>Puts a document from the DCS in force, with its invalid values replaced.</summary>
+    /// <summary>Applies a document from the DCS, replacing its invalid values.</summary>
     private void Apply(JsonObject stored, JsonObject lastGood)
     {
         _catalog = Catalog();
@@ -317,10 +337,12 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>Checks the stored document again with what a running server adds, and saves the result.</summary>
+    /// <summary>
+    /// Validates the DCS document again with the parameter catalog and the cache file, and saves the result.
+    /// </summary>
     private void RecheckAndSave(bool isCatalogNew)
     {
-        // A base backup brings the cached copy of its source, which has the last good values that a new member lacks.
+        // A base backup includes the cache file of its source, which has the last good values that a new member lacks.
         var inherited = ReadCache();
         JsonObject? toSave;
         bool hasChanged;
@@ -337,7 +359,7 @@ internal sealed class SettingsSource : ISettingsSource
                 Apply(_stored, _dynamic.Document);
             }
 
-            // After a restart, a saved guess would count as the last good value.
+            // Do not save fallback values. After a restart they would be mistaken for the last good values.
             toSave = _hasLastGood || !_dynamic.Critical.Any() ? _dynamic.Document.DeepClone().AsObject() : null;
             _isSaved = true;
             hasChanged = !ReferenceEquals(before, _current);

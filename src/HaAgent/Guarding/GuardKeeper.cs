@@ -4,31 +4,37 @@ using HaAgent.Guard;
 
 namespace HaAgent.Guarding;
 
-/// <summary>Makes sure that a guard process watches the deadline word. Uses the one that is there, and replaces a dead one.</summary>
+/// <summary>
+/// Ensures that a lease guard process monitors the deadline record. Adopts a running guard, and replaces one that has
+/// exited or hangs.
+/// </summary>
 /// <remarks>
-/// It has a thread of its own, because starting a process can take long. The guard does not end with the agent. It ends by itself when there is
-/// nothing left to guard.
+/// The supervisor has its own thread, because starting a process can be slow. The guard process outlives the agent, and
+/// exits by itself when there is nothing left to guard.
 /// </remarks>
 internal sealed class GuardKeeper : IDisposable
 {
     /// <summary>
-    /// After so many looks of ours in a row, none of them late, without a look of the guard, the guard is frozen or broken. Looks are counted
-    /// and time is not measured, because after a freeze of both processes either one may run first.
+    /// The guard is considered hung if it has not polled the record during this many consecutive on-time checks. Checks
+    /// are counted instead of elapsed time, because after both processes were frozen either one may resume first.
     /// </summary>
     private const int LooksInVain = 5;
 
+    /// <summary>A longer gap between two checks means that this thread was delayed. The count then restarts.</summary>
     private static readonly TimeSpan LateLook = TimeSpan.FromMilliseconds(1500);
 
-    /// <summary>An existing guard is used only if it has looked within this time.</summary>
+    /// <summary>An existing guard is adopted only if it has polled the record within this time.</summary>
     private static readonly TimeSpan LookedWithin = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a new guard may take until its first look, on a busy machine.</summary>
+    /// <summary>How long a new guard may take until its first poll, allowing for a busy machine.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan BetweenStarts = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The end of a guard is noticed at once. This is for a guard that hangs.</summary>
+    /// <summary>How often to check for a hung guard. The exit of a guard is detected immediately.</summary>
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly DeadlineWord _word;
     private readonly GuardStart _start;
@@ -49,17 +55,18 @@ internal sealed class GuardKeeper : IDisposable
         _thread = new Thread(Keep) { IsBackground = true, Name = "haagent-guard-keeper" };
     }
 
-    /// <summary>Raised on the keeper's thread when the guard came or went.</summary>
+    /// <summary>Raised on the supervisor thread when a guard starts monitoring or is lost.</summary>
     public event Action? Changed;
 
-    /// <summary>Null while a guard watches.</summary>
-    public Instant? MissingSince => Volatile.Read(ref _missingSince) is var ticks and not 0 ? new(ticks) : null;
+    /// <summary>Since when there has been no working guard; null while there is one.</summary>
+    public Instant? MissingSince => Volatile.Read(ref _missingSince) is var ticks and not 0 ? new Instant(ticks) : null;
 
     private Instant Now => Instant.Now(_clock);
 
     /// <summary>
-    /// From now on the word is complete: a lease was confirmed, or no server here can write. Before that, an older guard may know an earlier
-    /// deadline, if it watches a file in another run directory.
+    /// Declares that the deadline record is up to date, because a lease was confirmed or no local server can accept
+    /// writes. Other guards of this data directory are then terminated. Until then, an older guard that monitors a
+    /// record in another run directory may know an earlier deadline.
     /// </summary>
     public void SpeaksForTheNode() => _speaksForTheNode = true;
 
@@ -94,13 +101,13 @@ internal sealed class GuardKeeper : IDisposable
                 continue;
             }
 
-            hung?.Kill(); // only now, because another one watches
+            hung?.Kill(); // Kill the previous guard only now that its replacement is working.
             hung?.Dispose();
             hung = null;
             Report(present: true);
             if (Watch(guard))
             {
-                continue; // the agent ends
+                continue; // The agent is shutting down.
             }
 
             hung = guard;
@@ -108,7 +115,7 @@ internal sealed class GuardKeeper : IDisposable
             Report(present: false);
         }
 
-        // Disarmed there is nothing left to guard; armed, it is what this was made for.
+        // If the record is disarmed, the guard is no longer needed. If it is armed, the guard must outlive the agent.
         if (_word.State == WordState.Disarmed)
         {
             guard?.Kill();
@@ -127,7 +134,8 @@ internal sealed class GuardKeeper : IDisposable
             return null;
         }
 
-        // A guard from an earlier mount namespace may have another directory at this path, and would miss the server.
+        // A guard in an older mount namespace may see a different directory at this path, and would not find the
+        // server.
         var seesOurDirectory = DirectoryMatch.SeesSameDirectory(found.Pid, DataDirectory);
         if (seesOurDirectory && _word.GuardVersion == DeadlineWord.ProtocolVersion && Looks(since: Now - LookedWithin))
         {
@@ -135,7 +143,7 @@ internal sealed class GuardKeeper : IDisposable
             return found;
         }
 
-        found.Dispose(); // it ends when the new guard watches, or is killed then
+        found.Dispose(); // The unusable guard exits or is killed once the new guard is working.
         return null;
     }
 
@@ -155,7 +163,7 @@ internal sealed class GuardKeeper : IDisposable
                 return started;
             }
 
-            _stop.Wait(TimeSpan.FromMilliseconds(5));
+            _stop.Wait(StartPollInterval);
         }
 
         if (!_stop.IsSet)
@@ -169,7 +177,7 @@ internal sealed class GuardKeeper : IDisposable
         return null;
     }
 
-    /// <summary>Returns false when the guard has ended or hangs, and true when the agent ends.</summary>
+    /// <summary>Returns false if the guard has exited or hangs, and true if the agent is shutting down.</summary>
     private bool Watch(GuardProcess guard)
     {
         var (seen, looked, inVain) = (_word.GuardLookedAt, Now, 0);
@@ -209,7 +217,7 @@ internal sealed class GuardKeeper : IDisposable
         }
     }
 
-    private bool Looks(Instant since) => _word.GuardLookedAt / 100 >= since.Ticks;
+    private bool Looks(Instant since) => _word.GuardLookedAt / TimeSpan.NanosecondsPerTick >= since.Ticks;
 
     private void Report(bool present)
     {

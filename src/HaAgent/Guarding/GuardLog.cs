@@ -1,6 +1,6 @@
 namespace HaAgent.Guarding;
 
-/// <summary>What is told of the guard's process. 61xx.</summary>
+/// <summary>Log messages about the lease guard and the watchdog device. Event ids 61xx.</summary>
 internal static partial class GuardLog
 {
     [LoggerMessage(
@@ -13,56 +13,56 @@ internal static partial class GuardLog
     [LoggerMessage(
         EventId = 6102,
         Level = LogLevel.Information,
-        Message = "Lease guard of the last agent goes on (pid {Pid})"
+        Message = "Adopted the lease guard of the previous agent (pid {Pid})"
     )]
     public static partial void Adopted(ILogger logger, int pid);
 
     [LoggerMessage(
         EventId = 6103,
         Level = LogLevel.Error,
-        Message = "Lease guard ended (pid {Pid}): starting another one"
+        Message = "Lease guard exited (pid {Pid}): starting another one"
     )]
     public static partial void Ended(ILogger logger, int pid);
 
     [LoggerMessage(
         EventId = 6104,
         Level = LogLevel.Error,
-        Message = "Lease guard has not looked at its deadline for {Limit} (pid {Pid}): replacing it"
+        Message = "Lease guard has not polled its deadline for {Limit} (pid {Pid}): replacing it"
     )]
     public static partial void Hangs(ILogger logger, int pid, TimeSpan limit);
 
     [LoggerMessage(
         EventId = 6105,
         Level = LogLevel.Error,
-        Message = "Lease guard did not begin to watch within {Took}: trying again; without one this node will not lead"
+        Message = "Lease guard was not ready within {Took}: retrying. This node cannot be the leader without a lease guard"
     )]
     public static partial void StartFailed(ILogger logger, TimeSpan took);
 
     [LoggerMessage(
         EventId = 6108,
         Level = LogLevel.Warning,
-        Message = "Another lease guard of this data directory was found and ended (pid {Pid}): it watched a file that is not in use"
+        Message = "Terminated another lease guard of this data directory (pid {Pid}): it monitored an obsolete deadline record"
     )]
     public static partial void OtherEnded(ILogger logger, int pid);
 
     [LoggerMessage(
         EventId = 6107,
         Level = LogLevel.Warning,
-        Message = "haagent.guard = off: if this agent is killed or frozen, its primary stays writable after its lease has run out"
+        Message = "haagent.guard = off: if this agent is killed or frozen, its primary stays writable after its lease has expired"
     )]
     public static partial void SwitchedOff(ILogger logger);
 
     [LoggerMessage(
         EventId = 6106,
         Level = LogLevel.Error,
-        Message = "Lease guard could not be started: {Problem}; without one this node will not lead"
+        Message = "Lease guard could not be started: {Problem}. This node cannot be the leader without a lease guard"
     )]
     public static partial void NotStarted(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 6109,
         Level = LogLevel.Information,
-        Message = "Watchdog {Device} is active: it resets this host before the lease ends, unless this agent feeds it"
+        Message = "Watchdog {Device} is active: it resets this host before the lease expires, unless this agent sends keepalives"
     )]
     public static partial void HostIsWatched(ILogger logger, string device);
 

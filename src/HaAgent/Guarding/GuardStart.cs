@@ -4,17 +4,19 @@ using HaAgent.Guard;
 
 namespace HaAgent.Guarding;
 
-/// <summary>Starts a guard: the small program beside this one, or this program itself with the argument <c>guard</c>.</summary>
-/// <param name="agent">The agent's program; null: the running one.</param>
+/// <summary>
+/// Starts a lease guard process. Uses the small <c>haagent-guard</c> executable if it is installed beside the agent,
+/// and otherwise <c>haagent guard</c>.
+/// </summary>
+/// <param name="agent">The path of the agent executable; null for the running process.</param>
 internal sealed class GuardStart(ILogger log, string? agent = null)
 {
-    /// <summary>The small program has the agent's name with this ending.</summary>
     private const string SmallOne = "-guard";
 
-    /// <summary>Where a runtime that is not part of the program is found.</summary>
+    /// <summary>Locates the .NET runtime for a framework-dependent build, so the guard must inherit it.</summary>
     private const string Runtime = "DOTNET_ROOT";
 
-    /// <summary>Variables that are for the agent only: those of systemd, and those that change its runtime.</summary>
+    /// <summary>The guard must not inherit the systemd variables or the agent's .NET runtime settings.</summary>
     private static readonly string[] NotInherited = ["NOTIFY_SOCKET", "WATCHDOG_", "DOTNET_"];
 
     private static readonly TimeSpan ShowsItselfWithin = TimeSpan.FromSeconds(1);
@@ -22,17 +24,18 @@ internal sealed class GuardStart(ILogger log, string? agent = null)
     private bool _isItself;
 
     /// <summary>
-    /// The program that was started last cannot watch. Its file may be from another version, or may not run here. So the other one of the two is
-    /// tried next.
+    /// Makes the next start use the other of the two executables. Call it after a failed start: the file may belong to
+    /// another version or may not run on this host.
     /// </summary>
     public void TakeTheOther() => _isItself = !_isItself;
 
-    /// <summary>Null when it could not be started; the log says why.</summary>
+    /// <summary>Starts a guard for the given deadline record.</summary>
+    /// <returns>Null if the guard could not be started. The reason is logged.</returns>
     public GuardProcess? Start(string wordFile)
     {
         if ((agent ?? Environment.ProcessPath) is not { } program)
         {
-            GuardLog.NotStarted(log, "the path of the running program is not known");
+            GuardLog.NotStarted(log, "the path of the agent executable is unknown");
             return null;
         }
 
@@ -46,7 +49,8 @@ internal sealed class GuardStart(ILogger log, string? agent = null)
             start.Environment.Remove(name);
         }
 
-        // It allocates nothing while it watches. With a small heap it has little memory to lock.
+        // The guard does not allocate while it monitors, and a small heap limit (hexadecimal, 16 MiB) leaves it little
+        // memory to lock.
         start.Environment["DOTNET_GCHeapHardLimit"] = "1000000";
         try
         {
@@ -55,7 +59,7 @@ internal sealed class GuardStart(ILogger log, string? agent = null)
                 return guard;
             }
 
-            GuardLog.NotStarted(log, "it did not come up");
+            GuardLog.NotStarted(log, "the process exited or did not start in time");
         }
         catch (Win32Exception e)
         {
@@ -66,10 +70,13 @@ internal sealed class GuardStart(ILogger log, string? agent = null)
         return null;
     }
 
-    /// <summary>For a moment a new process has no command line yet, but a guard is recognised by its command line.</summary>
+    /// <summary>
+    /// Starts the process and waits until it can be identified as a guard. A guard is identified by its command line,
+    /// which is briefly empty in a new process.
+    /// </summary>
     private static GuardProcess? Hold(ProcessStartInfo start, string wordFile)
     {
-        using var process = Process.Start(start)!; // null is for documents that a running program opens
+        using var process = Process.Start(start)!; // Null is returned only with UseShellExecute.
         GuardProcess? guard = null;
         SpinWait.SpinUntil(
             () => (guard = GuardProcess.TryHold(process.Id, wordFile)) is not null || process.HasExited,
@@ -77,7 +84,8 @@ internal sealed class GuardStart(ILogger log, string? agent = null)
         );
         if (guard is null)
         {
-            process.Kill(); // if it starts late, it would take the word from the next guard
+            // If the process came up late, it would take over the deadline record from the next guard.
+            process.Kill();
         }
 
         return guard;

@@ -5,12 +5,17 @@ using HaAgent.Guard;
 
 namespace HaAgent.Guarding;
 
-/// <summary>The loop's side of the lease guard: the deadline word, and whether a process watches it.</summary>
+/// <summary>
+/// The HA loop's interface to the lease guard. Writes the deadline record, and reports whether a guard process monitors
+/// it.
+/// </summary>
 internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 {
     private const int NanosecondsPerTick = 100;
 
-    /// <summary>The time that a guard has to end the server when the lease's end is not known.</summary>
+    /// <summary>
+    /// The minimum time that the guard gets to stop PostgreSQL. Applies when the lease expiry is unknown.
+    /// </summary>
     internal static readonly TimeSpan SmallestMargin = TimeSpan.FromMilliseconds(500);
 
     private readonly DeadlineWord _word;
@@ -24,7 +29,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         _keeper = keeper;
         Watchdog = watchdog;
         _hadFired = word.State == WordState.Fired;
-        _server = new(DataDirectoryKey.Resolve(dataDirectory));
+        _server = new ServerProcesses(DataDirectoryKey.Resolve(dataDirectory));
         Predecessor = word.Predecessor is { } nanoseconds ? ToInstant(nanoseconds) : null;
         PredecessorLeases = [word.Leases.Leader, word.Leases.Member];
     }
@@ -51,10 +56,12 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 
     public Instant? Predecessor { get; }
 
-    /// <summary>The leases that earlier agents of this data directory used last, in this boot; 0 for none.</summary>
+    /// <summary>
+    /// The last lease ids that previous agents of this data directory used since the host booted; 0 means none.
+    /// </summary>
     public IReadOnlyCollection<long> PredecessorLeases { get; }
 
-    /// <summary>For the case that the guard itself is frozen or dead.</summary>
+    /// <summary>The last line of defense if the guard process is also frozen or dead.</summary>
     public Watchdog Watchdog { get; }
 
     public GuardReading Latest
@@ -62,7 +69,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         get
         {
             var fired = _word.State == WordState.Fired;
-            return new(fired, NothingRuns: fired && _server.IsEmpty(), _keeper?.MissingSince)
+            return new GuardReading(fired, NothingRuns: fired && _server.IsEmpty(), _keeper?.MissingSince)
             {
                 IsOff = _keeper is null,
                 HadFired = _hadFired,
@@ -72,9 +79,12 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         }
     }
 
-    /// <summary>Takes over what the last agent of this data directory has left, and makes sure that a guard watches.</summary>
-    /// <param name="ttl">As it is set at present.</param>
-    /// <exception cref="ConfigurationException">The run directory cannot be written.</exception>
+    /// <summary>
+    /// Takes over the deadline record of the previous agent of this data directory, and starts supervising a guard
+    /// process.
+    /// </summary>
+    /// <param name="ttl">Returns the current <c>ttl</c> setting.</param>
+    /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
     public static LeaseGuard Open(AgentOptions options, Func<TimeSpan> ttl, TimeProvider clock, ILogger log)
     {
         var word = OpenWord(options.RunDirectory, options.Postgres.DataDirectory);
@@ -83,13 +93,13 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         if (!options.Guard)
         {
             GuardLog.SwitchedOff(log);
-            return new(word, options.Postgres.DataDirectory, null, watchdog);
+            return new LeaseGuard(word, options.Postgres.DataDirectory, keeper: null, watchdog);
         }
 
         var keeper = new GuardKeeper(word, new GuardStart(log), clock, log);
         var guard = new LeaseGuard(word, options.Postgres.DataDirectory, keeper, watchdog);
 
-        // The earlier agent is dead. If its server is dead too, there is nothing to end at its deadline.
+        // The previous agent has exited. If its server has stopped too, its deadline no longer needs to be enforced.
         guard.Reset();
         guard.TryDisarm(onlyIfNothingRuns: true);
         keeper.Start();
@@ -121,7 +131,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
             return false;
         }
 
-        Watchdog.Release(); // also when the guard has fired: nothing here can write
+        Watchdog.Release(); // No local server can accept writes, so this is safe even if the guard has fired.
         var done = _word.State == WordState.Disarmed || _word.TryDisarm();
         if (done && !onlyIfNothingRuns)
         {
@@ -143,7 +153,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         }
     }
 
-    /// <exception cref="ConfigurationException">The run directory cannot be written.</exception>
+    /// <summary>Opens or creates the deadline record of a data directory.</summary>
+    /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
     internal static DeadlineWord OpenWord(string runDirectory, string dataDirectory)
     {
         try
@@ -155,8 +166,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
             throw new ConfigurationException(
                 "haagent.run_dir",
                 runDirectory,
-                $"the lease guard's deadline cannot be written there ({e.Message.TrimEnd('.')}). Make room, give its files to the user that"
-                    + " runs haagent, or name another directory."
+                $"the lease guard's deadline cannot be written there ({e.Message.TrimEnd('.')}). Free disk space, make the user that runs haagent the owner of its files, or choose another directory."
             );
         }
     }

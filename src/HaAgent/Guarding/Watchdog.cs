@@ -5,18 +5,20 @@ using HaAgent.Core.Model;
 namespace HaAgent.Guarding;
 
 /// <summary>
-/// The host's watchdog device. When neither the agent nor its guard is left to end PostgreSQL, it resets the host before the lease ends.
+/// Drives the host's watchdog device. If neither the agent nor the lease guard can stop PostgreSQL, the device resets
+/// the host before the lease expires.
 /// </summary>
 /// <remarks>
-/// <see cref="WatchdogTimes"/> says why it is fed every half second. A thread of its own does that, which waits for nobody but the device. It cannot make a
-/// lease longer: it only uses up what is left.
+/// A dedicated thread, which blocks only on the device, sends a keepalive every half second; see
+/// <see cref="WatchdogTimes"/>. A keepalive never postpones the reset beyond the expiry of the lease.
 /// </remarks>
 internal sealed class Watchdog : IDisposable
 {
+    // Special values of the lease expiry, which is otherwise in ticks.
     private const long NotToldYet = -1;
     private const long Nothing = 0;
 
-    /// <summary>A device that hangs must not hold up the end of the agent.</summary>
+    /// <summary>Limits the wait for the keepalive thread, so that a hung device cannot block the shutdown.</summary>
     private static readonly TimeSpan LastWord = TimeSpan.FromSeconds(1);
 
     private readonly Func<TimeSpan> _ttl;
@@ -33,8 +35,8 @@ internal sealed class Watchdog : IDisposable
     private long _leaseEnd = NotToldYet;
     private bool _mayRunUnfed;
 
-    /// <param name="isLeftRunning">An agent that was killed may have left the device running.</param>
-    /// <param name="open">Null: as the options say.</param>
+    /// <param name="isLeftRunning">A previous agent was killed and may have left the device running.</param>
+    /// <param name="open">Opens the device; null opens the device named in the options.</param>
     public Watchdog(
         WatchdogOptions options,
         bool isLeftRunning,
@@ -50,7 +52,7 @@ internal sealed class Watchdog : IDisposable
         _clock = clock;
         _log = log;
         _open = open ?? (asked => WatchdogDevice.Open(asked.Device, asked.IsPipe));
-        _thread = new(KeepFeeding)
+        _thread = new Thread(KeepFeeding)
         {
             IsBackground = true,
             Name = "haagent-watchdog",
@@ -64,7 +66,10 @@ internal sealed class Watchdog : IDisposable
 
     public bool IsActive => _device is not null;
 
-    /// <summary>Why this node must not lead: a device is required, and this host has none that can be used. Null: nothing is wrong.</summary>
+    /// <summary>
+    /// Why this node must not be the leader: <c>watchdog.mode</c> is <c>required</c> and the device is unusable.
+    /// Otherwise null.
+    /// </summary>
     public string? Problem =>
         _options is { Mode: WatchdogMode.Required } options && _device is null
             ? _failure ?? WatchdogDevice.WhyClosed(options.Device)
@@ -72,9 +77,15 @@ internal sealed class Watchdog : IDisposable
 
     public void Start() => _thread.Start();
 
-    /// <summary>From now on the host is reset before this instant, unless a later one follows, or <see cref="Release"/>.</summary>
-    /// <remarks>The first time, and when the lease gets shorter, this holds when the call returns. Otherwise the thread sees to it.</remarks>
-    /// <returns>False: it will not be, although the operator requires it.</returns>
+    /// <summary>
+    /// Ensures that the host is reset before <paramref name="leaseEnd"/>, unless this method is called with a later
+    /// time or <see cref="Release"/> is called.
+    /// </summary>
+    /// <returns>False if the watchdog is required but unusable.</returns>
+    /// <remarks>
+    /// The first call, and a call that shortens the lease, update the device synchronously. Otherwise the keepalive
+    /// thread updates it.
+    /// </remarks>
     public bool Watch(Instant leaseEnd)
     {
         var before = Interlocked.Exchange(ref _leaseEnd, leaseEnd.Ticks);
@@ -87,14 +98,16 @@ internal sealed class Watchdog : IDisposable
         return Problem is null;
     }
 
-    /// <summary>Nothing here can write, or the operator answers for it: the host need not be reset.</summary>
+    /// <summary>
+    /// Cancels the reset. Call it when no local server can accept writes, or when the cluster is paused.
+    /// </summary>
     public void Release()
     {
         Interlocked.Exchange(ref _leaseEnd, Nothing);
         _told.Set();
     }
 
-    /// <summary>After a reload. What has failed is tried again.</summary>
+    /// <summary>Applies reloaded options. A device that has failed is tried again.</summary>
     public void Use(WatchdogOptions options)
     {
         lock (_gate)
@@ -113,7 +126,7 @@ internal sealed class Watchdog : IDisposable
         Changed?.Invoke();
     }
 
-    /// <summary>Feeds the device, or stops it when there is nothing to watch. Only tests and this class call it.</summary>
+    /// <summary>Sends a keepalive, or stops the device if it was released. Internal for tests.</summary>
     internal void Feed()
     {
         lock (_gate)
@@ -132,7 +145,7 @@ internal sealed class Watchdog : IDisposable
                 }
                 else if (_failure is null)
                 {
-                    FeedUntil(new(leaseEnd));
+                    FeedUntil(new Instant(leaseEnd));
                 }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -142,7 +155,9 @@ internal sealed class Watchdog : IDisposable
         }
     }
 
-    /// <summary>Without a word the host is reset. So the device is stopped only if it was released.</summary>
+    /// <summary>
+    /// Closes the device. Unless <see cref="Release"/> was called, the device keeps running and resets the host.
+    /// </summary>
     public void Dispose()
     {
         _isEnding = true;
@@ -182,11 +197,12 @@ internal sealed class Watchdog : IDisposable
         {
             if (device.Timeout > 0 && WatchdogTimes.IsInTime(device.Timeout, _ttl()))
             {
-                Stop(); // it takes no time as short as what is left of this lease: the next one is longer
+                // The minimum timeout of the device exceeds the rest of this lease. Try again after the next renewal.
+                Stop();
                 return;
             }
 
-            throw new IOException($"{_options.Device} cannot be told to reset this host after {seconds} s");
+            throw new IOException($"{_options.Device} cannot be set to reset this host after {seconds} s");
         }
 
         if (WatchdogTimes.IsInTime(device.Timeout, left))
@@ -232,7 +248,7 @@ internal sealed class Watchdog : IDisposable
     {
         try
         {
-            _device!.Stop(); // callers have looked
+            _device!.Stop(); // All callers have checked for null.
         }
         catch (IOException e)
         {

@@ -4,14 +4,17 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guarding;
 
 /// <summary>
-/// An open watchdog device. From its opening on the kernel resets this host, unless it is fed again within its timeout or stopped.
+/// An open Linux watchdog device. Once it is open, the kernel resets the host unless the device receives a keepalive
+/// within its timeout or is stopped.
 /// </summary>
 /// <remarks>
-/// The kernel feeds the device itself when the process that has it open ends without stopping it. See "The Linux Watchdog driver API" in the
-/// kernel's documentation, and <c>watchdog_release</c> in its source. Only one process can have it open.
+/// Only one process can have the device open. If that process exits without stopping it, the kernel sends one last
+/// keepalive. See "The Linux Watchdog driver API" in the kernel documentation, and <c>watchdog_release</c> in the
+/// kernel source.
 /// </remarks>
 internal partial class WatchdogDevice : IDisposable
 {
+    // WDIOC_* requests and WDIOF_* flags from linux/watchdog.h, and W_OK from unistd.h.
     private const nuint GetSupport = 0x80285700;
     private const nuint SetTimeout = 0xC0045706;
     private const nuint GetTimeout = 0x80045707;
@@ -21,19 +24,20 @@ internal partial class WatchdogDevice : IDisposable
 
     private readonly SafeFileHandle _file;
 
-    /// <summary>Seconds.</summary>
     private int? _asked;
 
-    /// <exception cref="IOException">It cannot be opened.</exception>
-    /// <exception cref="UnauthorizedAccessException">Likewise.</exception>
+    /// <exception cref="IOException">The device cannot be opened.</exception>
+    /// <exception cref="UnauthorizedAccessException">The user may not open the device.</exception>
     protected WatchdogDevice(string path) =>
-        _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite); // PostgreSQL does not inherit it
+        // The handle is closed on exec, so PostgreSQL does not inherit it.
+        _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
 
-    /// <summary>After how many seconds without food the host is reset; 0: not known.</summary>
+    /// <summary>The seconds from the last keepalive until the reset; 0 if unknown.</summary>
     public int Timeout { get; private set; }
 
-    /// <exception cref="IOException">It cannot be opened, or cannot do what it is needed for.</exception>
-    /// <exception cref="UnauthorizedAccessException">It cannot be opened.</exception>
+    /// <summary>Opens the device, which starts its timer.</summary>
+    /// <exception cref="IOException">The device cannot be opened or lacks a required feature.</exception>
+    /// <exception cref="UnauthorizedAccessException">The user may not open the device.</exception>
     public static WatchdogDevice Open(string path, bool isPipe)
     {
         if (isPipe)
@@ -53,15 +57,21 @@ internal partial class WatchdogDevice : IDisposable
         }
 
         device.Stop();
-        throw new IOException($"{path} cannot be given a time, or stops when the process that uses it ends");
+        throw new IOException(
+            $"{path} does not support setting a timeout, or stops when the process that uses it exits"
+        );
     }
 
-    /// <summary>Why it cannot be opened, as far as that can be told without opening it; null: no reason is known.</summary>
+    /// <summary>Checks the write permission without opening the device, which would start its timer.</summary>
+    /// <returns>The error message; null if the check passes.</returns>
     public static string? WhyClosed(string path) =>
         Access(path, ForWriting) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
 
-    /// <summary>A device that cannot take this time keeps the one that it had, or takes the next longer one: see <see cref="Timeout"/>.</summary>
-    /// <param name="seconds">1 or more.</param>
+    /// <summary>
+    /// Requests a timeout. A device that does not support the value keeps its timeout or rounds up, so check
+    /// <see cref="Timeout"/> afterwards.
+    /// </summary>
+    /// <param name="seconds">At least 1.</param>
     public void Set(int seconds)
     {
         if (_asked != seconds)
@@ -71,11 +81,12 @@ internal partial class WatchdogDevice : IDisposable
         }
     }
 
-    /// <exception cref="IOException">The device does not take it.</exception>
+    /// <summary>Restarts the timer of the device.</summary>
+    /// <exception cref="IOException">The write failed.</exception>
     public void Feed() => Write("1"u8);
 
-    /// <summary>The host is not reset any more, and the device is closed.</summary>
-    /// <exception cref="IOException">The device does not take it: the host will be reset.</exception>
+    /// <summary>Stops the timer with the "magic close" character, and closes the device.</summary>
+    /// <exception cref="IOException">The write failed, so the host will be reset.</exception>
     public void Stop()
     {
         using (_file)
@@ -84,14 +95,16 @@ internal partial class WatchdogDevice : IDisposable
         }
     }
 
-    /// <summary>Closes it without stopping it: the host is reset, unless the next agent feeds it in time.</summary>
+    /// <summary>
+    /// Closes the device without stopping it. The host is reset unless the next agent sends a keepalive in time.
+    /// </summary>
     public void Dispose()
     {
         _file.Dispose();
         GC.SuppressFinalize(this);
     }
 
-    /// <returns>The seconds that the device has taken; null: it keeps what it had.</returns>
+    /// <returns>The timeout in seconds that the device now uses; null if the device rejected the value.</returns>
     protected virtual int? Take(int seconds)
     {
         if (Control(_file, SetTimeout, ref seconds) != 0)

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace HaAgent.Guarding;
 
-/// <summary>A named pipe in place of a device: it shows what a device would be told. <c>watchdog.driver: testing</c>.</summary>
+/// <summary>
+/// Writes the watchdog commands to a named pipe instead of a device, for <c>watchdog.driver: testing</c>.
+/// </summary>
 internal class WatchdogPipe(string path) : WatchdogDevice(path)
 {
     protected override int? Take(int seconds)

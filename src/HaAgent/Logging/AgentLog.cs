@@ -5,10 +5,13 @@ using Serilog.Formatting;
 
 namespace HaAgent.Logging;
 
-/// <summary>The log. Callers put a record into a queue of limited length and continue; one separate thread writes.</summary>
+/// <summary>
+/// The agent's logger factory. Callers add records to a bounded queue without blocking, and a dedicated thread writes
+/// them.
+/// </summary>
 /// <remarks>
-/// If writing blocks (a full pipe to the journal, a hung disk), only that thread stops. The queue fills up, further records are dropped and
-/// counted, and the count is logged when writing works again.
+/// If writing blocks, for example on a full journal pipe or a hung disk, only that thread stops. Once the queue is
+/// full, further records are dropped and counted. The count is logged when writing resumes.
 /// </remarks>
 internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
 {
@@ -21,7 +24,9 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     private volatile LogPipeline _pipeline;
     private bool _isClosed;
 
-    /// <param name="placeFor">Where lines go; null: a file in the directory of the options, else standard error.</param>
+    /// <param name="placeFor">
+    /// Creates the sink. The default is a file in <c>log.dir</c> if that is set, and otherwise standard error.
+    /// </param>
     public AgentLog(
         LogOptions options,
         TimeProvider clock,
@@ -29,32 +34,27 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     )
     {
         _clock = clock;
-        _placeFor = placeFor
-            ?? (
-                (by, format) =>
-                    by.Directory is null ? new StandardErrorSink(format, isSpare: false) : new LogFile(by, format, Tell)
-            );
+        _placeFor = placeFor ?? CreateDefaultSink;
         _pipeline = Build(options, after: null, out var warning);
         Tell(warning);
     }
 
-    /// <summary>Records waiting to be written.</summary>
+    /// <summary>The number of records waiting to be written.</summary>
     public int QueueLength => _pipeline.QueueLength;
 
-    /// <summary>Records that were not written since the start.</summary>
+    /// <summary>The number of records that could not be written since the agent started.</summary>
     public long RecordsLost => _lost.Count;
 
     public ILogger CreateLogger(string categoryName) =>
-        _loggers.GetOrAdd(categoryName, name => new(name, _clock, () => _pipeline));
+        _loggers.GetOrAdd(categoryName, name => new CategoryLogger(name, _clock, () => _pipeline));
 
     public void AddProvider(ILoggerProvider provider) =>
-        throw new NotSupportedException("There is one log; give its place to the constructor.");
+        throw new NotSupportedException("AgentLog does not support providers; pass a sink to its constructor.");
 
-    /// <summary>Applies the settings of a reload.</summary>
+    /// <summary>Applies reloaded settings.</summary>
     /// <remarks>
-    /// The file is opened again, even if nothing has changed. If the directory is the same, the new thread first waits for the last line of the
-    /// old one, because two threads in one file would overwrite each other's lines.
-    /// write over each other's lines.
+    /// The file is always reopened. If the directory is unchanged, the new writer thread first waits for the old one to
+    /// finish, because two threads writing to one file would overwrite each other's lines.
     /// </remarks>
     public void Apply(LogOptions options)
     {
@@ -64,7 +64,8 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
         {
             var last = _pipeline;
             before = last.Options;
-            _pipeline = Build(options, options.Directory == before.Directory ? last : null, out warning); // if this fails, the old one stays in use
+            // If this throws, the previous pipeline stays in use.
+            _pipeline = Build(options, options.Directory == before.Directory ? last : null, out warning);
             last.End();
             _ended.RemoveAll(pipeline => pipeline.WaitForEnd(TimeSpan.Zero));
             _ended.Add(last);
@@ -77,8 +78,8 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
         }
     }
 
-    /// <summary>Takes no more records, and waits for all that came so far to be written.</summary>
-    /// <returns>False when some records could not be written in time: the log is not complete.</returns>
+    /// <summary>Stops accepting records, and waits until the queued records are written.</summary>
+    /// <returns>False if some records were not written within the timeout.</returns>
     public bool Close(TimeSpan patience)
     {
         _isClosed = true;
@@ -96,7 +97,10 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
         });
     }
 
-    /// <summary>Writing may hang for ever. So the thread is a background thread, and the objects that it uses are not disposed.</summary>
+    /// <summary>
+    /// Closes the log, waiting at most one second. A write can hang forever, so the writer is a background thread and
+    /// the objects it uses are not disposed.
+    /// </summary>
     public void Dispose()
     {
         if (!_isClosed)
@@ -105,10 +109,13 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
         }
     }
 
+    private ILogEventSink CreateDefaultSink(LogOptions options, ITextFormatter format) =>
+        options.Directory is null ? new StandardErrorSink(format, isSpare: false) : new LogFile(options, format, Tell);
+
     private LogPipeline Build(LogOptions options, LogPipeline? after, out string? warning)
     {
         var format = RecordFormat.Compile(options, out warning);
-        return new(options, format, _placeFor(options, format), _lost, _clock, after);
+        return new LogPipeline(options, format, _placeFor(options, format), _lost, _clock, after);
     }
 
     private void Tell(string? notice)

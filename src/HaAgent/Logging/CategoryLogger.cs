@@ -3,7 +3,7 @@ using Serilog.Events;
 
 namespace HaAgent.Logging;
 
-/// <summary>Gives records of one category to the current pipeline.</summary>
+/// <summary>Passes the records of one category to the current pipeline.</summary>
 internal sealed class CategoryLogger(string category, TimeProvider clock, Func<LogPipeline> pipeline)
     : RecordLogger(category, clock)
 {
@@ -14,11 +14,12 @@ internal sealed class CategoryLogger(string category, TimeProvider clock, Func<L
 
     protected override void Write(Func<bool, LogEvent> record)
     {
+        // Retry if a reload has replaced the pipeline in the meantime.
         Known inForce;
         do
         {
             inForce = InForce();
-        } while (!inForce.Of.TryWrite(inForce.Logger, record(inForce.Of.WritesFields)) && inForce.Of != pipeline()); // a reload has put another there
+        } while (!inForce.Of.TryWrite(inForce.Logger, record(inForce.Of.WritesFields)) && inForce.Of != pipeline());
     }
 
     private Known InForce()
@@ -29,7 +30,7 @@ internal sealed class CategoryLogger(string category, TimeProvider clock, Func<L
             return known;
         }
 
-        return _known = new(inForce, inForce.Logger.ForContext(Constants.SourceContextPropertyName, Category));
+        return _known = new Known(inForce, inForce.Logger.ForContext(Constants.SourceContextPropertyName, Category));
     }
 
     private sealed record Known(LogPipeline Of, Serilog.ILogger Logger);

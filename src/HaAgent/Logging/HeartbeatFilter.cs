@@ -4,10 +4,12 @@ using Serilog.Events;
 
 namespace HaAgent.Logging;
 
-/// <summary>Leaves out some of the lines that each cycle writes, as Patroni does. Only the pipeline's thread uses it.</summary>
+/// <summary>
+/// Suppresses some of the lines that every HA cycle logs, as Patroni does. Used only by the writer thread.
+/// </summary>
 /// <remarks>
-/// The line with the lock's owner only introduces the next line. It is left out when the next line says that there was nothing to do. With
-/// deduplication, a cycle's line is also left out when it equals the previous one.
+/// The "Lock owner" line is omitted if the next line of the same thread is a "no action" line. With
+/// <c>log.deduplicate_heartbeat_logs</c>, the summary line of a cycle is also omitted if it equals the previous one.
 /// </remarks>
 internal sealed class HeartbeatFilter(LogOptions options, LogDelivery delivery) : ILogEventSink, IDisposable
 {

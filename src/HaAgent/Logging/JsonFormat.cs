@@ -7,10 +7,11 @@ using Serilog.Events;
 
 namespace HaAgent.Logging;
 
-/// <summary>Lines for tools: one object each.</summary>
+/// <summary>Formats each record as one JSON object.</summary>
 /// <remarks>
-/// First the attributes of <c>log.format</c>, under the keys that it wants; then <c>log.static_fields</c>; then the stack trace of an exception,
-/// the event's id and the values in the message, under names such as <c>rule_id</c>. A later one never replaces an earlier one.
+/// The keys are, in order: the attributes of <c>log.format</c>, <c>log.static_fields</c>, the stack trace of an
+/// exception, the message parameters (under names such as <c>rule_id</c>) and the event id. The stack trace, the
+/// parameters and the event id never replace an earlier key.
 /// </remarks>
 internal sealed class JsonFormat : RecordFormat
 {
@@ -18,7 +19,10 @@ internal sealed class JsonFormat : RecordFormat
     private readonly JsonObject _staticFields;
     private readonly bool _showsTraces;
 
-    /// <param name="names">The attributes of a textual <c>log.format</c>; a list of them comes with the options.</param>
+    /// <param name="names">
+    /// The attributes named in <c>log.format</c> if it is a string. If it is a list, the options provide the attributes
+    /// instead.
+    /// </param>
     public JsonFormat(LogOptions options, IEnumerable<string> names, RecordAttributes attributes)
     {
         var wanted = options.Attributes.IsEmpty
@@ -55,7 +59,7 @@ internal sealed class JsonFormat : RecordFormat
             line.TryAdd("exc_info", exception.ToString());
         }
 
-        // A message that consists of a single value has been written already.
+        // Skip a parameter that is the whole message, because it would be a duplicate.
         foreach (var (name, value) in own.Where(field => field.Value as string != record.Sentence))
         {
             line.TryAdd(name, Node(value));
@@ -64,7 +68,7 @@ internal sealed class JsonFormat : RecordFormat
         return JsonText.Spaced(line);
     }
 
-    /// <summary>Numbers stay numbers; a time span becomes seconds.</summary>
+    /// <summary>Converts a parameter to JSON. Numbers stay numbers, and a time span becomes seconds.</summary>
     private static JsonNode? Node(object? value) =>
         value switch
         {

@@ -3,10 +3,12 @@ using Serilog.Events;
 
 namespace HaAgent.Logging;
 
-/// <summary>Writes records to their place, and logs how many were lost. Only the pipeline's thread uses it.</summary>
-/// <param name="place">Throws when it does not take a record.</param>
-/// <param name="spare">Where records go that could not be written to the place; null: nowhere.</param>
-/// <param name="beforeFirst">Returns when the first record may be written.</param>
+/// <summary>
+/// Writes records to the sink, and reports write errors and lost records. Used only by the writer thread.
+/// </summary>
+/// <param name="place">Throws if it cannot write a record.</param>
+/// <param name="spare">Receives the records that the main sink could not write; null discards them.</param>
+/// <param name="beforeFirst">Blocks until the first record may be written.</param>
 internal sealed class LogDelivery(
     ILogEventSink place,
     ILogEventSink? spare,
@@ -15,7 +17,8 @@ internal sealed class LogDelivery(
     Action beforeFirst
 ) : ILogEventSink, IDisposable
 {
-    private Action? _beforeFirst = beforeFirst; // set to null afterwards, because it refers to the previous pipeline
+    // Cleared after use, so that the previous pipeline can be garbage collected.
+    private Action? _beforeFirst = beforeFirst;
     private string? _problem;
 
     public void Emit(LogEvent logEvent)
@@ -42,7 +45,7 @@ internal sealed class LogDelivery(
 
     public void Dispose() => (place as IDisposable)?.Dispose();
 
-    /// <returns>Null when it is written; otherwise the reason.</returns>
+    /// <returns>Null if the record was written; otherwise the error message.</returns>
     private string? TryWrite(LogEvent logEvent)
     {
         try
@@ -50,7 +53,7 @@ internal sealed class LogDelivery(
             place.Emit(logEvent);
             return null;
         }
-#pragma warning disable CA1031 // The failure is logged and counted. A problem of the log must never end the agent of a primary.
+#pragma warning disable CA1031 // The failure is reported. A logging error must never terminate the agent of a primary.
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -58,7 +61,7 @@ internal sealed class LogDelivery(
         }
     }
 
-    /// <summary>Again after the next record, when the place does not take it.</summary>
+    /// <summary>Logs the number of lost records. If that fails, it is retried after the next record.</summary>
     private void TellOfLoss()
     {
         if (lost.Untold is not (> 0 and var count))
@@ -66,16 +69,18 @@ internal sealed class LogDelivery(
             return;
         }
 
-        LoggingLog.Lost(new OwnLogger(clock, told =>
+        LoggingLog.Lost(new OwnLogger(clock, WriteReport), count);
+
+        void WriteReport(LogEvent told)
+        {
+            if (TryWrite(told) is null)
             {
-                if (TryWrite(told) is null)
-                {
-                    lost.Told(count);
-                }
-            }), count);
+                lost.Told(count);
+            }
+        }
     }
 
-    /// <summary>Messages about the log itself do not go through the queue.</summary>
+    /// <summary>Bypasses the queue, for messages about the log itself.</summary>
     private sealed class OwnLogger(TimeProvider clock, Action<LogEvent> write)
         : RecordLogger(LoggingLog.Category, clock)
     {

@@ -8,13 +8,15 @@ using Serilog.Formatting;
 
 namespace HaAgent.Logging;
 
-/// <summary><c>patroni.log</c> in a directory, written by Serilog's file sink and rotated to <c>patroni.log.1</c> and on.</summary>
+/// <summary>
+/// Writes <c>patroni.log</c> through Serilog's file sink, and rotates it to <c>patroni.log.1</c> and so on.
+/// </summary>
+/// <param name="options">Must have a directory.</param>
+/// <param name="tell">Logs a warning about the file. It must not wait for this sink.</param>
 /// <remarks>
-/// Serilog's own rotation uses other names. The file is checked before each line. So if it was moved away, removed or truncated, the log
-/// continues as a reader of the file expects. After a failure the file is opened again.
+/// Serilog's own rotation uses different file names. The file is checked before each write, and is reopened if it was
+/// moved, removed or truncated, or if the last write failed.
 /// </remarks>
-/// <param name="options">With a directory.</param>
-/// <param name="tell">Writes messages about the file to the log. It must not wait for this sink.</param>
 internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<string> tell)
     : ILogEventSink,
         IDisposable
@@ -27,7 +29,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     private bool _isTorn;
     private bool _isRotationRefused;
 
-    /// <exception cref="AggregateException">It could not be written.</exception>
+    /// <exception cref="AggregateException">The record could not be written.</exception>
     public void Emit(LogEvent logEvent)
     {
         _line.Render(logEvent, format);
@@ -48,7 +50,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
                 _line.BeginAnew();
             }
 
-            _file!.Write(logEvent); // opened above
+            _file!.Write(logEvent); // Opened above.
             _length += _line.Bytes;
             _isTorn = false;
         }
@@ -61,13 +63,14 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
 
     public void Dispose() => Close();
 
-    /// <summary>-1 without a file.</summary>
+    /// <summary>Returns the length in bytes, or -1 if the file does not exist.</summary>
     private long Length()
     {
         var file = new FileInfo(_path);
         if (file.LinkTarget is not null)
         {
-            file = (FileInfo)file.ResolveLinkTarget(returnFinalTarget: true)!; // it is a link
+            // Not null, because the file is a link.
+            file = (FileInfo)file.ResolveLinkTarget(returnFinalTarget: true)!;
         }
 
         return file.Exists ? file.Length : -1;
@@ -83,7 +86,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
 
         _file = new LoggerConfiguration()
             .MinimumLevel.Is(LevelAlias.Minimum)
-            .AuditTo.File(_line, _path) // the form that tells of a failure
+            .AuditTo.File(_line, _path) // Unlike WriteTo, AuditTo throws if a write fails.
             .CreateLogger();
         if (options.Mode is { } mode)
         {
@@ -93,7 +96,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
             }
             catch (UnauthorizedAccessException)
             {
-                // Somebody else has created the file, so its mode is not changed.
+                // Another user owns the file, so its mode cannot be changed.
             }
         }
 
@@ -109,13 +112,15 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         }
         catch (IOException)
         {
-            // It tries once more to write the last lines. Their failure was reported when it happened.
+            // Dispose retries the last failed write. That failure was already reported.
         }
 
         _file = null;
     }
 
-    /// <summary>Whether its last line is incomplete, because the disk was full or the agent was killed.</summary>
+    /// <summary>
+    /// Whether the last line is incomplete, which happens if the disk was full or the agent was killed.
+    /// </summary>
     private bool EndsTorn()
     {
         if (_length <= 0)
@@ -136,7 +141,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
-            return false; // a line that continues another one is better than no line
+            return false; // Appending to a partial line is better than losing the record.
         }
     }
 
@@ -158,15 +163,14 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A log that is too long is better than none. Each try may rename some of the old files, so the next one comes when the file has
-            // grown as much again.
+            // Keep writing to the oversized file. Each attempt may rename some of the old files, so retry only after
+            // the file has grown by another log.file_size.
             _limit = _length + options.FileSize;
             if (!_isRotationRefused)
             {
                 _isRotationRefused = true;
                 tell(
-                    $"{_path} cannot be rotated and grows beyond log.file_size ({e.Message.TrimEnd('.')}): "
-                        + "let the agent's user rename files in log.dir"
+                    $"{_path} cannot be rotated and grows beyond log.file_size ({e.Message.TrimEnd('.')}): let the agent's user rename files in log.dir"
                 );
             }
 

@@ -7,8 +7,11 @@ using Serilog.Sinks.Async;
 
 namespace HaAgent.Logging;
 
-/// <summary>The <c>log</c> settings as a Serilog pipeline: levels, a bounded queue with a thread of its own, and the place where lines go.</summary>
-/// <remarks>A reload creates a new one. The old one writes the records that it still has, and ends.</remarks>
+/// <summary>
+/// The Serilog pipeline for one version of the <c>log</c> settings: level filters, a bounded queue with a writer
+/// thread, and a sink.
+/// </summary>
+/// <remarks>A reload creates a new pipeline. The old one writes its remaining records and closes.</remarks>
 internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
 {
     private readonly Logger _logger;
@@ -19,9 +22,9 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     private volatile bool _isOver;
     private int _writing;
 
-    /// <param name="place">Writes the lines, on the pipeline's own thread. It may block there without an effect on others.</param>
+    /// <param name="place">Called on the writer thread, where it may block without affecting other threads.</param>
     /// <param name="lost">Counts the records that <paramref name="place"/> could not write.</param>
-    /// <param name="after">The pipeline whose last line must be written before the first line of this one; null: none.</param>
+    /// <param name="after">The pipeline that must finish writing before this one starts; null if none.</param>
     public LogPipeline(
         LogOptions options,
         ITextFormatter format,
@@ -50,23 +53,23 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
 
     public Serilog.ILogger Logger => _logger;
 
-    /// <summary>Whether the format has room for the values behind a sentence.</summary>
+    /// <summary>Whether the format outputs the message parameters as separate fields.</summary>
     public bool WritesFields => Options.IsJson;
 
-    /// <summary>Records that wait to be written.</summary>
+    /// <summary>The number of records waiting to be written.</summary>
     public int QueueLength => _queue?.Count ?? 0;
 
-    /// <summary>Records for which there was no room.</summary>
+    /// <summary>The number of records dropped because the queue was full.</summary>
     public long Dropped => _queue?.DroppedMessagesCount ?? 0;
 
     void IAsyncLogEventSinkMonitor.StartMonitoring(IAsyncLogEventSinkInspector inspector) => _queue = inspector;
 
-    /// <summary>Its queue can still be read, so records that were dropped before are still counted.</summary>
+    /// <summary>Keeps the inspector, so that the number of dropped records stays readable.</summary>
     void IAsyncLogEventSinkMonitor.StopMonitoring(IAsyncLogEventSinkInspector inspector) { }
 
-    /// <summary>Leaves a record in the queue, or counts it as dropped when there is no room.</summary>
-    /// <param name="logger">Of this pipeline.</param>
-    /// <returns>False: it takes no more records.</returns>
+    /// <summary>Queues a record, or counts it as dropped if the queue is full.</summary>
+    /// <param name="logger">A logger derived from <see cref="Logger"/>.</param>
+    /// <returns>False if the pipeline is closed.</returns>
     public bool TryWrite(Serilog.ILogger logger, LogEvent record)
     {
         Interlocked.Increment(ref _writing);
@@ -86,7 +89,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         }
     }
 
-    /// <summary>Takes no more records; those that it has are written. Does not wait.</summary>
+    /// <summary>Stops accepting records, and writes the queued ones in the background.</summary>
     public void End()
     {
         lock (_gate)
@@ -95,23 +98,23 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
             {
                 _isOver = true;
 
-                // Serilog waits for the last record. If writing hangs, the caller would hang too.
-                _ending = new(WriteTheRest) { IsBackground = true, Name = "log's end" };
+                // Disposing the logger waits for the last record, which would block the caller if writing hangs.
+                _ending = new Thread(WriteTheRest) { IsBackground = true, Name = "haagent-log-drain" };
                 _ending.Start();
             }
         }
     }
 
-    /// <returns>False when it has not written everything in time.</returns>
+    /// <returns>False if the queued records were not written within the timeout.</returns>
     public bool WaitForEnd(TimeSpan patience)
     {
         End();
-        return _ending!.Join(patience); // set by End
+        return _ending!.Join(patience); // Set by the call above.
     }
 
     private void WriteTheRest()
     {
-        // Serilog's queue forgets without a word what comes while it is being closed.
+        // Serilog discards records that arrive while its queue is closing, so wait for the active writers first.
         Interlocked.MemoryBarrier();
         SpinWait.SpinUntil(() => Volatile.Read(ref _writing) == 0);
         _logger.Dispose();
@@ -122,11 +125,12 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     {
         var general = LogRecord.Level(options.Level);
         var configuration = new LoggerConfiguration()
-            .MinimumLevel.Is(general > LogEventLevel.Warning ? general : LogEventLevel.Warning) // the framework's own lines are for its developers
+            // Below Warning, the messages of .NET itself are of no use to operators.
+            .MinimumLevel.Is(general > LogEventLevel.Warning ? general : LogEventLevel.Warning)
             .MinimumLevel.Override("HaAgent", general);
         foreach (var (name, level) in options.Loggers)
         {
-            // Names that are unknown here are internal parts of Patroni.
+            // Ignore the names of Patroni loggers that have no equivalent here.
             if (LoggerNames.Category(name) is { } category)
             {
                 configuration.MinimumLevel.Override(category, LogRecord.Level(level));

@@ -5,10 +5,10 @@ using Serilog.Parsing;
 
 namespace HaAgent.Logging;
 
-/// <summary>What a log event carries here besides its sentence: Serilog's properties under the names that we gave them.</summary>
+/// <summary>Creates Serilog events, and provides typed access to the properties stored in them.</summary>
 /// <remarks>
-/// The sentence is finished when the event is made, by the logging interface's own rules: other programs look for these texts, and Serilog's
-/// template language would put strings in quotes.
+/// The message is formatted by Microsoft.Extensions.Logging when the event is created. Serilog's templates would quote
+/// strings, which would break tools that search the log for Patroni's messages.
 /// </remarks>
 internal static class LogRecord
 {
@@ -18,7 +18,7 @@ internal static class LogRecord
     private const string ThreadNameName = "#threadName";
     private const string FieldsName = "#fields";
 
-    /// <param name="withFields">Whether the format writes the values behind the sentence.</param>
+    /// <param name="withFields">Whether to keep the message parameters as separate fields.</param>
     public static LogEvent From<TState>(
         DateTimeOffset at,
         LogLevel level,
@@ -30,7 +30,7 @@ internal static class LogRecord
         bool withFields
     )
     {
-        // Messages quote text from outside. Indented, a line of such text cannot pass for a record of its own.
+        // Messages may quote untrusted text. Indent continuation lines, so that such text cannot forge a log record.
         var message = PrintableText
             .Escape(formatter(state, exception), keep: "\n\t")
             .Replace("\n", "\n    ", StringComparison.Ordinal);
@@ -46,7 +46,13 @@ internal static class LogRecord
             properties.Add(new(FieldsName, new ScalarValue(values.Where(value => value.Key != Template).ToArray())));
         }
 
-        return new(at, Level(level), exception, new MessageTemplate(message, [new TextToken(message)]), properties);
+        return new LogEvent(
+            at,
+            Level(level),
+            exception,
+            new MessageTemplate(message, [new TextToken(message)]),
+            properties
+        );
     }
 
     public static LogEventLevel Level(LogLevel level) =>
@@ -72,7 +78,7 @@ internal static class LogRecord
 
         public string ThreadName => (string)Value(happened, ThreadNameName)!;
 
-        /// <summary>The values behind the sentence, by the names they have in its template; empty where the format has no room for them.</summary>
+        /// <summary>The message parameters by name; empty if the log format does not output them.</summary>
         public KeyValuePair<string, object?>[] Fields =>
             (KeyValuePair<string, object?>[]?)Value(happened, FieldsName) ?? [];
     }

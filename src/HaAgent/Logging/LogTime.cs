@@ -3,10 +3,10 @@ using System.Text;
 
 namespace HaAgent.Logging;
 
-/// <summary>The date of a log line, in local time.</summary>
+/// <summary>Formats the timestamp of a log line in local time.</summary>
 internal static class LogTime
 {
-    /// <param name="format">strftime-style; null: <c>2026-01-31 12:00:00,123</c>.</param>
+    /// <param name="format">A strftime format; null gives <c>2026-01-31 12:00:00,123</c>.</param>
     public static string Render(DateTimeOffset at, string? format)
     {
         var local = at.ToLocalTime();

@@ -1,12 +1,14 @@
 namespace HaAgent.Logging;
 
-/// <summary>Patroni's logger names in configuration files, as categories of this program.</summary>
+/// <summary>Maps Patroni's logger names in <c>log.loggers</c> to the log categories of HaAgent.</summary>
 internal static class LoggerNames
 {
-    /// <summary>The cycle line has a category of its own, so that its level can be set.</summary>
+    /// <summary>
+    /// The category of the summary line of each HA cycle. It is separate so that its level can be set.
+    /// </summary>
     public const string Heartbeat = "HaAgent.Heartbeat";
 
-    /// <returns>A category prefix; null for names that mean nothing here.</returns>
+    /// <returns>A category prefix; null if the logger has no equivalent.</returns>
     public static string? Category(string logger) =>
         logger switch
         {

@@ -1,6 +1,6 @@
 namespace HaAgent.Logging;
 
-/// <summary>What the log says of itself. 62xx.</summary>
+/// <summary>Log messages about the log itself. Event ids 62xx.</summary>
 internal static partial class LoggingLog
 {
     public const string Category = "HaAgent.Logging";
@@ -11,7 +11,7 @@ internal static partial class LoggingLog
     [LoggerMessage(
         EventId = 6202,
         Level = LogLevel.Error,
-        Message = "The log cannot be written ({Problem}): until it can, this is where it goes. Make room, or correct log.dir and reload"
+        Message = "The log cannot be written ({Problem}): logging to standard error instead. Free disk space, or correct log.dir and reload"
     )]
     public static partial void CannotBeWritten(ILogger logger, string problem);
 

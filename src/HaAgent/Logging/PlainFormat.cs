@@ -2,7 +2,9 @@ using Serilog.Events;
 
 namespace HaAgent.Logging;
 
-/// <summary>Lines for people: the text that <c>log.format</c> describes, and below it the stack of an exception.</summary>
+/// <summary>
+/// Formats a record as text according to <c>log.format</c>, followed by the stack trace of an exception.
+/// </summary>
 internal sealed class PlainFormat : RecordFormat
 {
     private readonly List<Func<LogEvent, string>> _pieces;
@@ -11,9 +13,9 @@ internal sealed class PlainFormat : RecordFormat
     private PlainFormat(List<Func<LogEvent, string>> pieces, bool showsTraces) =>
         (_pieces, _showsTraces) = (pieces, showsTraces);
 
-    /// <returns>Null when it names what a record does not have.</returns>
+    /// <returns>Null if the format names an unknown attribute.</returns>
     public static PlainFormat? From(PrintfText text, RecordAttributes attributes) =>
-        text.Bind<LogEvent>(attributes.Find) is { } pieces ? new(pieces, attributes.ShowsTraces) : null;
+        text.Bind<LogEvent>(attributes.Find) is { } pieces ? new PlainFormat(pieces, attributes.ShowsTraces) : null;
 
     protected override string Render(LogEvent record)
     {

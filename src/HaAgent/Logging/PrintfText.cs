@@ -3,15 +3,15 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Logging;
 
-/// <summary>A printf-style text over named values: <c>%(levelname)-8s %(message)s</c>.</summary>
+/// <summary>A Python-style format string with named values, such as <c>%(levelname)-8s %(message)s</c>.</summary>
 internal sealed partial class PrintfText
 {
     private readonly List<Part> _parts = [];
 
-    /// <summary>The values that it names, in order.</summary>
+    /// <summary>The names in the format, in order.</summary>
     public IEnumerable<string> Names => _parts.Where(part => part.Name is not null).Select(part => part.Name!);
 
-    /// <returns>Null when it cannot be read.</returns>
+    /// <returns>Null if the format is invalid.</returns>
     public static PrintfText? Parse(string format)
     {
         var text = new PrintfText();
@@ -19,17 +19,14 @@ internal sealed partial class PrintfText
         foreach (Match match in Piece().Matches(format))
         {
             read += match.Length;
-            text._parts.Add(
-                match.Groups["name"].Success
-                    ? new(match.Groups["name"].Value, Conversion.From(match))
-                    : new(null, default, match.Value == "%%" ? "%" : match.Value)
-            );
+            text._parts.Add(ParsePart(match));
         }
 
         return read == format.Length ? text : null;
     }
 
-    /// <returns>One piece after the other; null when a name is not known.</returns>
+    /// <summary>Resolves each name to a function that reads its value.</summary>
+    /// <returns>One rendering function per part, in order; null if a name is unknown.</returns>
     public List<Func<T, string>>? Bind<T>(Func<string, Func<T, object>?> find)
     {
         var bound = new List<Func<T, string>>();
@@ -52,6 +49,16 @@ internal sealed partial class PrintfText
         return bound;
     }
 
+    private static Part ParsePart(Match match)
+    {
+        if (match.Groups["name"].Success)
+        {
+            return new Part(match.Groups["name"].Value, Conversion.From(match));
+        }
+
+        return new Part(Name: null, Conversion: default, Literal: match.Value == "%%" ? "%" : match.Value);
+    }
+
     [GeneratedRegex(
         @"\G(?:[^%]+|%%|%\((?<name>\w+)\)(?<flags>[-+ #0]*)(?<width>\d{1,3})?(?:\.(?<precision>\d{1,2}))?(?<kind>[sdif]))"
     )]
@@ -59,7 +66,10 @@ internal sealed partial class PrintfText
 
     private readonly record struct Part(string? Name, Conversion Conversion, string Literal = "");
 
-    /// <summary>What stands behind the name: <c>-8s</c> pads on the right, <c>03d</c> with zeros, <c>.3f</c> rounds.</summary>
+    /// <summary>
+    /// The conversion specifier after the name. For example, <c>-8s</c> pads on the right, <c>03d</c> pads with zeros,
+    /// and <c>.3f</c> rounds to three decimals.
+    /// </summary>
     private readonly record struct Conversion(string Flags, int Width, int? Precision, char Kind)
     {
         public static Conversion From(Match match) =>
@@ -81,9 +91,8 @@ internal sealed partial class PrintfText
                 ('s', string all) when Precision < all.Length => all[..Precision.Value],
                 _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
             };
-            return Flags.Contains('-', StringComparison.Ordinal)
-                ? text.PadRight(Width)
-                : text.PadLeft(Width, Flags.Contains('0', StringComparison.Ordinal) && Kind != 's' ? '0' : ' ');
+            var padding = Flags.Contains('0', StringComparison.Ordinal) && Kind != 's' ? '0' : ' ';
+            return Flags.Contains('-', StringComparison.Ordinal) ? text.PadRight(Width) : text.PadLeft(Width, padding);
         }
 
         private static int? Number(Group group) =>

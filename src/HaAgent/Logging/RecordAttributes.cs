@@ -3,17 +3,21 @@ using Serilog.Events;
 
 namespace HaAgent.Logging;
 
-/// <summary>What <c>log.format</c> can name of a record: Patroni's attributes, and <c>event_id</c>.</summary>
+/// <summary>
+/// The record attributes that <c>log.format</c> can use: those of Python's logging module, and <c>event_id</c>.
+/// </summary>
 internal sealed class RecordAttributes(LogOptions options)
 {
     public const string EventId = "event_id";
 
     private static readonly DateTimeOffset Started = TimeProvider.System.GetUtcNow();
 
-    /// <summary>Exceptions come with their stack; otherwise their text ends the message.</summary>
+    /// <summary>
+    /// Whether stack traces are logged. If not, the exception message is appended to the log message.
+    /// </summary>
     public bool ShowsTraces { get; } = !options.TracebackAtDebugOnly || options.Level <= LogLevel.Debug;
 
-    /// <returns>Gives a text, a whole number or a fraction; null for a name that is not known.</returns>
+    /// <returns>A function that returns the attribute as a string or a number; null if the name is unknown.</returns>
     public Func<LogEvent, object>? Find(string name) =>
         name switch
         {

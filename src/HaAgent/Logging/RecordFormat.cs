@@ -4,18 +4,20 @@ using Serilog.Formatting;
 
 namespace HaAgent.Logging;
 
-/// <summary>How a record becomes a line: <see cref="PlainFormat"/> or <see cref="JsonFormat"/>.</summary>
+/// <summary>
+/// Converts a log record to a line. The implementations are <see cref="PlainFormat"/> and <see cref="JsonFormat"/>.
+/// </summary>
 internal abstract class RecordFormat : ITextFormatter
 {
-    /// <summary>Never fails: a format that cannot be read is replaced by the default one.</summary>
-    /// <param name="warning">What was wrong with it; null when nothing was.</param>
+    /// <summary>Creates the configured format, or the default format if <c>log.format</c> is invalid.</summary>
+    /// <param name="warning">The message to log if <c>log.format</c> is invalid; otherwise null.</param>
     public static RecordFormat Compile(LogOptions options, out string? warning)
     {
         var attributes = new RecordAttributes(options);
         var format = From(options, attributes);
         warning = format is null ? $"log.format = '{options.Format}' cannot be read: the default format is used" : null;
 
-        // The default can be read: a test does.
+        // The default format is always valid.
         return format ?? From(options with { Format = LogOptions.DefaultFormat }, attributes)!;
     }
 
@@ -25,7 +27,7 @@ internal abstract class RecordFormat : ITextFormatter
         output.Write('\n');
     }
 
-    /// <summary>The record as it is written, without the final line break.</summary>
+    /// <summary>Returns the line without its final line break.</summary>
     protected abstract string Render(LogEvent record);
 
     private string Line(LogEvent record)
@@ -34,7 +36,7 @@ internal abstract class RecordFormat : ITextFormatter
         {
             return Render(record);
         }
-#pragma warning disable CA1031 // An exception or a value that cannot be made a text must not end the agent of a primary.
+#pragma warning disable CA1031 // A value that cannot be formatted must not terminate the agent of a primary.
         catch (Exception e)
 #pragma warning restore CA1031
         {
@@ -42,8 +44,13 @@ internal abstract class RecordFormat : ITextFormatter
         }
     }
 
-    private static RecordFormat? From(LogOptions options, RecordAttributes attributes) =>
-        PrintfText.Parse(options.Format) is not { } text ? null
-        : options.IsJson ? new JsonFormat(options, text.Names, attributes)
-        : PlainFormat.From(text, attributes);
+    private static RecordFormat? From(LogOptions options, RecordAttributes attributes)
+    {
+        if (PrintfText.Parse(options.Format) is not { } text)
+        {
+            return null;
+        }
+
+        return options.IsJson ? new JsonFormat(options, text.Names, attributes) : PlainFormat.From(text, attributes);
+    }
 }

@@ -2,7 +2,7 @@ using Serilog.Events;
 
 namespace HaAgent.Logging;
 
-/// <summary>Makes a record of each sentence that is logged under one category.</summary>
+/// <summary>A logger that converts the messages of one category to Serilog events.</summary>
 internal abstract class RecordLogger(string category, TimeProvider clock) : ILogger
 {
     protected string Category { get; } = category;
@@ -28,6 +28,8 @@ internal abstract class RecordLogger(string category, TimeProvider clock) : ILog
         }
     }
 
-    /// <param name="record">Makes it, with or without the values behind the sentence.</param>
+    /// <param name="record">
+    /// Creates the event. Its argument says whether to keep the message parameters as fields.
+    /// </param>
     protected abstract void Write(Func<bool, LogEvent> record);
 }

@@ -10,7 +10,7 @@ internal sealed class RenderedLine : ITextFormatter
 {
     private string _text = "";
 
-    /// <summary>With its line break.</summary>
+    /// <summary>The UTF-8 length, including the line break.</summary>
     public int Bytes { get; private set; }
 
     public void Render(LogEvent logEvent, ITextFormatter format)
@@ -21,7 +21,6 @@ internal sealed class RenderedLine : ITextFormatter
         Bytes = Encoding.UTF8.GetByteCount(_text);
     }
 
-    /// <summary>Puts a line break before it.</summary>
     public void BeginAnew()
     {
         _text = "\n" + _text;

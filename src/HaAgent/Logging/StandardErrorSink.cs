@@ -7,18 +7,20 @@ using Serilog.Formatting;
 
 namespace HaAgent.Logging;
 
-/// <summary>Standard error. Each line is written in one piece, because the lease guard writes there too.</summary>
-/// <param name="isSpare">For lines that belong elsewhere. They are written only if somebody reads them, so that they never block the log.</param>
+/// <summary>Writes to standard error. Each line is a single write, because the lease guard writes there too.</summary>
+/// <param name="isSpare">
+/// The sink stands in for a failed log file. It then drops output instead of blocking when the pipe is full.
+/// </param>
 internal sealed class StandardErrorSink(ITextFormatter format, bool isSpare) : ILogEventSink
 {
     private const int Descriptor = 2;
 
-    /// <summary>As much as a pipe takes at once.</summary>
+    /// <summary>PIPE_BUF: a writable pipe accepts this many bytes without blocking.</summary>
     private const int Piece = 4096;
 
     private readonly Stream _stream = Console.OpenStandardError();
 
-    /// <exception cref="IOException">It could not be written.</exception>
+    /// <exception cref="IOException">The record could not be written.</exception>
     public void Emit(LogEvent logEvent)
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture);

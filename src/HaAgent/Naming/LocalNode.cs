@@ -5,10 +5,10 @@ using HaAgent.Rest;
 
 namespace HaAgent.Naming;
 
-/// <summary>What identifies this node, apart from its name.</summary>
+/// <summary>The addresses and leases that identify this node independently of its name.</summary>
 internal sealed record LocalNode(NodeIdentity Identity, ListenAddress Api, ListenAddress Postgres)
 {
-    /// <summary>The leases that earlier agents of this data directory used last, in this boot.</summary>
+    /// <summary>The last lease ids that previous agents of this data directory used since the host booted.</summary>
     public IReadOnlyCollection<long> RecordedLeases { get; init; } = [];
 
     public required Func<bool> IsApiListening { get; init; }
@@ -20,8 +20,10 @@ internal sealed record LocalNode(NodeIdentity Identity, ListenAddress Api, Liste
 /// <param name="Hosts">Names or addresses, separated by commas. Empty or <c>*</c> means all interfaces.</param>
 internal sealed record ListenAddress(string Hosts, int Port)
 {
-    /// <summary>Whether a connection to the URL would reach a socket on this host that listens here.</summary>
-    /// <returns>False also if the URL is null or its host cannot be resolved.</returns>
+    /// <summary>
+    /// Whether a connection to the URL would reach a local socket that is bound according to this setting.
+    /// </summary>
+    /// <returns>Also false if the URL is null or its host cannot be resolved.</returns>
     public async Task<bool> CoversAsync(Uri? url, TimeProvider clock, CancellationToken stop)
     {
         if (url?.Port != Port)

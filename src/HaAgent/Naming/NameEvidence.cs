@@ -2,7 +2,7 @@ using HaAgent.Rest;
 
 namespace HaAgent.Naming;
 
-/// <summary>Who wrote the DCS keys that have this member's name.</summary>
+/// <summary>The agent that wrote the DCS keys with this member's name.</summary>
 internal enum NameOwner
 {
     Unknown,
@@ -10,16 +10,23 @@ internal enum NameOwner
     AnotherAgent,
 }
 
-/// <summary>What a starting agent knows about the keys that have its name. See docs/safety.md.</summary>
+/// <summary>
+/// What a starting agent knows about the DCS keys with its name. See "Two agents with one name" in docs/safety.md.
+/// </summary>
 internal sealed record NameEvidence
 {
-    /// <summary>From the <c>api_url</c> in the member key.</summary>
+    /// <summary>The result of probing the <c>api_url</c> in the member key.</summary>
     public required ApiAnswer Answer { get; init; }
 
-    /// <summary>An earlier agent of this data directory recorded these keys' leases in the run directory.</summary>
+    /// <summary>
+    /// A previous agent of this data directory recorded the leases of these keys in the run directory.
+    /// </summary>
     public bool AreLeasesRecorded { get; init; }
 
-    /// <summary>The <c>api_url</c> is the one that this agent would publish. True for a copied file too.</summary>
+    /// <summary>
+    /// The <c>api_url</c> is the one that this agent would publish. This is also true if the configuration was copied
+    /// from another node.
+    /// </summary>
     public bool IsConnectAddress { get; init; }
 
     /// <summary>The <c>api_url</c> is an address of this host that <c>restapi.listen</c> covers.</summary>
@@ -31,7 +38,9 @@ internal sealed record NameEvidence
     /// <summary>The <c>conn_url</c> is an address on which this node's running PostgreSQL listens.</summary>
     public bool IsLocalServer { get; init; }
 
-    /// <summary>Silence is never evidence: the other agent may be behind a firewall, or frozen.</summary>
+    /// <summary>
+    /// The conclusion. A missing response proves nothing, because the other agent may be frozen or behind a firewall.
+    /// </summary>
     public NameOwner Owner =>
         Answer switch
         {
@@ -41,7 +50,8 @@ internal sealed record NameEvidence
             _ when IsListenAddress && IsApiListening => NameOwner.ThisNode,
             ApiAnswer.Refused when IsListenAddress || IsLocalServer => NameOwner.ThisNode,
 
-            // At this agent's own connect_address it may be a proxy, or its own API that refuses its client certificate.
+            // At this agent's own connect_address, an unidentified server may be a proxy, or this agent's API rejecting
+            // its own client certificate.
             ApiAnswer.Unidentified when !IsConnectAddress => NameOwner.AnotherAgent,
             _ => NameOwner.Unknown,
         };

@@ -3,7 +3,7 @@ using HaAgent.Dcs.Etcd;
 
 namespace HaAgent.Naming;
 
-/// <summary>Detects that another process renews a lease: its expiry moves later.</summary>
+/// <summary>Detects that another process is renewing a lease, by observing that its expiry moves later.</summary>
 internal sealed class RenewalDetector
 {
     /// <summary>One second for etcd's rounding, and one for differences between the clocks.</summary>
@@ -11,9 +11,10 @@ internal sealed class RenewalDetector
 
     private readonly Dictionary<(long Lease, ulong RaftTerm), Instant> _latestExpiry = [];
 
-    /// <summary>Records a reading. True if the lease was renewed since its first reading in this term.</summary>
+    /// <summary>Records a TTL reading.</summary>
     /// <param name="askedAt">Taken before the request was sent.</param>
-    /// <param name="answeredAt">Taken after the answer arrived.</param>
+    /// <param name="answeredAt">Taken after the response arrived.</param>
+    /// <returns>True if the lease was renewed since its first reading in the same Raft term.</returns>
     public bool ShowsRenewal(long lease, LeaseTimeToLive reading, Instant askedAt, Instant answeredAt)
     {
         if (reading.Remaining <= TimeSpan.Zero)

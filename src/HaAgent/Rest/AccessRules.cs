@@ -8,7 +8,8 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// Decides who may send state-changing requests: by origin, then by address, by certificate and by password.
+/// Authorizes state-changing requests. Checks the origin, the client address, the client certificate and the password,
+/// in that order.
 /// </summary>
 internal sealed class AccessRules
 {
@@ -29,7 +30,7 @@ internal sealed class AccessRules
         _expected = options.Authentication is { } credentials ? Digest(credentials.ToHeader()) : null;
     }
 
-    /// <summary>A password, a client certificate or an allowlist keeps some callers out.</summary>
+    /// <summary>Whether a password, a client certificate or an allowlist restricts access.</summary>
     public bool IsProtected => RequiresCredentials || (ChecksAddress(askMembers: true) && !_allowlist.AdmitsEverybody);
 
     private bool RequiresCredentials =>
@@ -43,12 +44,15 @@ internal sealed class AccessRules
     )
     {
         var members = new MemberAddresses(clock, logger);
-        var allowlist = await Allowlist.LoadAsync(options.Allowlist, members, logger, stop).ConfigureAwait(false);
-        return new(options, allowlist, members);
+        var allowlist = await Allowlist.LoadAsync(options.Allowlist, members, logger, stop);
+        return new AccessRules(options, allowlist, members);
     }
 
-    /// <param name="askMembers">False for requests that must work while the list of members may be stale.</param>
-    /// <returns>The refusal; null when the request may go on.</returns>
+    /// <param name="askMembers">
+    /// Whether <c>restapi.allowlist_include_members</c> applies. False for requests that must work while the member
+    /// list may be stale.
+    /// </param>
+    /// <returns>The error response; null if the request is allowed.</returns>
     public async ValueTask<HttpReply?> RefusalAsync(
         RestRequest request,
         ClusterState? cluster,
@@ -62,10 +66,7 @@ internal sealed class AccessRules
         }
 
         var members = _options.AllowlistIncludeMembers && askMembers ? cluster : null;
-        if (
-            ChecksAddress(askMembers)
-            && !await IsAllowedAsync(request.RemoteAddress, members, stop).ConfigureAwait(false)
-        )
+        if (ChecksAddress(askMembers) && !await IsAllowedAsync(request.RemoteAddress, members, stop))
         {
             return HttpReply.Text(403, "Access is denied");
         }
@@ -73,7 +74,7 @@ internal sealed class AccessRules
         return CredentialsRefusal(request);
     }
 
-    /// <summary>What the caller may see of the dynamic configuration and, once admitted, change in it.</summary>
+    /// <summary>Returns what the caller may read and, once authorized, change in the dynamic configuration.</summary>
     public ConfigAccess ConfigAccessOf(RestRequest request) =>
         new(
             SeesSecrets: RequiresCredentials && CredentialsRefusal(request) is null,
@@ -81,15 +82,17 @@ internal sealed class AccessRules
             _options.Commands
         );
 
-    /// <summary>Checks the name under which an admitted caller has sent <c>POST /failsafe</c>.</summary>
-    /// <param name="cluster">The last view of the DCS, however old; null if this process has never had one.</param>
-    /// <returns>The refusal; null when the request may go on.</returns>
+    /// <summary>Checks the member name in an authorized <c>POST /failsafe</c> request.</summary>
+    /// <param name="cluster">
+    /// The last known cluster state, however old; null if this process has never read the DCS.
+    /// </param>
+    /// <returns>The error response; null if the request is allowed.</returns>
     public async ValueTask<HttpReply?> FailsafeRefusalAsync(RestRequest request, string name, ClusterState? cluster)
     {
         if (cluster is null)
         {
-            // The agent was restarted during the outage. A refusal would demote the real leader, and this node cannot
-            // take part in an election anyway.
+            // The agent was restarted during the outage. Rejecting the request would demote the real leader, and this
+            // node cannot take part in an election anyway.
             return null;
         }
 
@@ -100,13 +103,10 @@ internal sealed class AccessRules
             return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
         }
 
-        // Credentials and the allowlist also identify a leader whose source address is translated. An unprotected API
-        // lets anybody block a failover with a pause, so there the check could only lock out such a leader.
-        var isAdmitted =
-            !IsProtected
-            || RequiresCredentials
-            || _allowlist.IsConfigured
-            || await _members.IsSourceOfAsync(request.RemoteAddress, urls, request.Stop).ConfigureAwait(false);
+        // Credentials or an allowlist already identify the leader, even behind NAT. An unprotected API lets any client
+        // block a failover by pausing the cluster, so an address check there would only lock out a leader behind NAT.
+        var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
+        var isAdmitted = skipsAddressCheck || await _members.IsSourceOfAsync(request.RemoteAddress, urls, request.Stop);
         return isAdmitted
             ? null
             : HttpReply.Text(403, $"Access is denied: {request.RemoteAddress} is not an address of this member");
@@ -120,7 +120,10 @@ internal sealed class AccessRules
         return [.. urls.OfType<string>()];
     }
 
-    /// <summary>A reverse proxy on this host connects from loopback on behalf of other hosts.</summary>
+    /// <summary>
+    /// Requests with forwarding headers do not count, because a local reverse proxy connects from loopback on behalf of
+    /// other hosts.
+    /// </summary>
     private static bool IsFromLoopback(RestRequest request) =>
         request.RemoteAddress is { } address
         && IPAddress.IsLoopback(address)
@@ -159,8 +162,8 @@ internal sealed class AccessRules
             return false;
         }
 
-        return await _allowlist.ContainsAsync(address, stop).ConfigureAwait(false)
-            || (cluster is not null && await _members.ContainAsync(address, cluster, stop).ConfigureAwait(false));
+        return await _allowlist.ContainsAsync(address, stop)
+            || (cluster is not null && await _members.ContainAsync(address, cluster, stop));
     }
 
     private static HttpReply Unauthorized(string text) =>

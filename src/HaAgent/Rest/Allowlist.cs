@@ -8,7 +8,7 @@ namespace HaAgent.Rest;
 /// <param name="unresolved">Names without an address at load time. They are looked up again on demand.</param>
 internal sealed class Allowlist(List<IPNetwork> networks, List<string> unresolved, MemberAddresses resolver)
 {
-    /// <summary>True even if no entry resolves: then every address is denied.</summary>
+    /// <summary>Also true if no entry resolves, in which case every address is denied.</summary>
     public bool IsConfigured => networks.Count > 0 || unresolved.Count > 0;
 
     public bool AdmitsEverybody => networks.Exists(network => network.PrefixLength == 0);
@@ -30,7 +30,7 @@ internal sealed class Allowlist(List<IPNetwork> networks, List<string> unresolve
                 continue;
             }
 
-            var addresses = await resolver.AddressesAsync(entry, stop).ConfigureAwait(false);
+            var addresses = await resolver.AddressesAsync(entry, stop);
             networks.AddRange(addresses.Select(host => new IPNetwork(host, host.GetAddressBytes().Length * 8)));
             if (addresses.IsEmpty)
             {
@@ -51,7 +51,7 @@ internal sealed class Allowlist(List<IPNetwork> networks, List<string> unresolve
 
         foreach (var name in unresolved)
         {
-            if ((await resolver.AddressesAsync(name, stop).ConfigureAwait(false)).Contains(address))
+            if ((await resolver.AddressesAsync(name, stop)).Contains(address))
             {
                 return true;
             }

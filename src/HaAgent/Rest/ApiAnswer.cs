@@ -1,6 +1,6 @@
 namespace HaAgent.Rest;
 
-/// <summary>What was found at the address of a REST API.</summary>
+/// <summary>The result of probing a REST API address to find out which process listens there.</summary>
 internal enum ApiAnswer
 {
     /// <summary>A timeout, a reset, no route, or no usable address.</summary>
@@ -15,6 +15,6 @@ internal enum ApiAnswer
     /// <summary>The status document of another HaAgent or Patroni process.</summary>
     AnotherAgent,
 
-    /// <summary>Any other HTTP answer, or a failed TLS handshake.</summary>
+    /// <summary>Any other HTTP response, or a failed TLS handshake.</summary>
     Unidentified,
 }

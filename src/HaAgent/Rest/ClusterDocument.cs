@@ -6,9 +6,14 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
-/// <summary><c>GET /cluster</c> and <c>GET /history</c>: what the store holds, for people and tools.</summary>
+/// <summary>
+/// Renders the JSON responses of <c>GET /cluster</c>, <c>GET /history</c> and <c>GET /failsafe</c> from the cluster
+/// state.
+/// </summary>
 internal static class ClusterDocument
 {
+    private const int DefaultPostgresPort = 5432;
+
     private static readonly string[] AsStored =
     [
         "pending_restart",
@@ -93,7 +98,7 @@ internal static class ClusterDocument
         if (Uri.TryCreate(member.ConnUrl, UriKind.Absolute, out var url) && url.Host.Length > 0)
         {
             described["host"] = url.Host.Trim('[', ']');
-            described["port"] = url.Port > 0 ? url.Port : 5432;
+            described["port"] = url.Port > 0 ? url.Port : DefaultPostgresPort;
         }
 
         if (member.Timeline.IsKnown)
@@ -134,16 +139,20 @@ internal static class ClusterDocument
         }
     }
 
-    private static string Role(Member member, bool leads, ClusterState cluster, ClusterModes modes) =>
-        leads
-            ? modes.StandbyCluster
-                ? "standby_leader"
-                : "leader"
-            : modes.CountsAsSynchronous(cluster.Sync, member.Name.Value)
-                ? modes.Quorum
-                    ? "quorum_standby"
-                    : "sync_standby"
-                : "replica";
+    private static string Role(Member member, bool leads, ClusterState cluster, ClusterModes modes)
+    {
+        if (leads)
+        {
+            return modes.StandbyCluster ? "standby_leader" : "leader";
+        }
+
+        if (modes.CountsAsSynchronous(cluster.Sync, member.Name.Value))
+        {
+            return modes.Quorum ? "quorum_standby" : "sync_standby";
+        }
+
+        return "replica";
+    }
 
     private static void AddPosition(JsonObject described, string lagName, string lsnName, Lsn position, Lsn ofCluster)
     {

@@ -5,12 +5,14 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>What one caller may see of the dynamic configuration, and change in it.</summary>
+/// <summary>What one caller may read and change in the dynamic configuration.</summary>
 /// <param name="SeesSecrets">The caller has presented the password or client certificate that the API requires.</param>
-/// <param name="MayChangeCommands">It may change <see cref="CommandSettings"/>, within the policy.</param>
+/// <param name="MayChangeCommands">
+/// The caller may change <see cref="CommandSettings"/>, as far as the policy allows.
+/// </param>
 internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, CommandPolicy Policy)
 {
-    /// <summary>The answer that shows a document to this caller.</summary>
+    /// <summary>Returns the document as a 200 response, with secrets masked unless the caller may see them.</summary>
     public HttpReply Show(JsonObject document)
     {
         var shown = SeesSecrets ? document : SecretMask.Apply(document);
@@ -18,12 +20,16 @@ internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, Co
     }
 
     /// <summary>
-    /// Whether <see cref="Admit"/> relies on the stored document. It must then be unchanged at the time of the write.
+    /// Whether <see cref="Admit"/> reads the stored document. If so, the write must fail if that document has changed
+    /// in the meantime.
     /// </summary>
     public bool DependsOnStored(JsonObject wanted) => !MayChangeCommands || SecretMask.IsIn(wanted);
 
-    /// <summary>Replaces the masks in <paramref name="wanted"/> with stored values, and checks the change.</summary>
-    /// <returns>The refusal; null if the document may be written.</returns>
+    /// <summary>
+    /// Replaces masked values in <paramref name="wanted"/> with the stored values, and checks that the change is
+    /// allowed.
+    /// </summary>
+    /// <returns>The error response; null if the document may be written.</returns>
     public HttpReply? Admit(JsonObject? stored, JsonObject wanted)
     {
         if (SecretMask.Restore(wanted, stored) is { } path)
@@ -54,7 +60,9 @@ internal sealed record ConfigAccess(bool SeesSecrets, bool MayChangeCommands, Co
         return null;
     }
 
-    /// <returns>A sentence that names the new settings that this member would ignore; null if there are none.</returns>
+    /// <returns>
+    /// An error message that names the new settings that this member would ignore; null if there are none.
+    /// </returns>
     public string? WhyForbidden(JsonObject? stored, JsonObject wanted)
     {
         var forbidden = CommandSetting.Names(Policy.ForbiddenIn(wanted).Where(setting => !setting.IsIn(stored)));

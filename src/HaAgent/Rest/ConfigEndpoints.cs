@@ -8,18 +8,20 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// <c>PATCH /config</c> and <c>PUT /config</c>: the dynamic configuration, written beside the loop, which sees it by
-/// its watch.
+/// Handles <c>PATCH /config</c> and <c>PUT /config</c>. They write directly to the DCS, and the HA loop sees the change
+/// through its watch.
 /// </summary>
 internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoints status, ConfigValidator validator)
 {
     public ConfigValidator Validator => validator;
 
-    /// <summary>Merges, and writes only what changed and only over the version that was read.</summary>
+    /// <summary>
+    /// Merges the patch into the stored document. Writes only if something changed, using compare-and-set.
+    /// </summary>
     public async ValueTask<HttpReply> PatchAsync(JsonElement body, ConfigAccess access, CancellationToken stop)
     {
         var notAfter = Instant.Now(clock) + status.RetryTimeout;
-        var reading = await dcs.ReadFreshAsync(notAfter, stop).ConfigureAwait(false);
+        var reading = await dcs.ReadFreshAsync(notAfter, stop);
         if (reading is not DcsReading.Answered { Cluster: var cluster })
         {
             return status.StoreIsSilent();
@@ -47,17 +49,18 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         {
             if (merged.Count == 0 && !onlyPaused)
             {
-                merged["pause"] = false; // an empty document looks as if the store had lost its data, and the members would write the old settings back
+                // An empty document would look like data loss in the DCS, and the members would restore the old
+                // settings.
+                merged["pause"] = false;
             }
 
             var written = await dcs.WriteAsync(
-                    DcsRecord.Config,
-                    JsonText.Compact(merged),
-                    stored.Version,
-                    notAfter,
-                    stop
-                )
-                .ConfigureAwait(false);
+                DcsRecord.Config,
+                JsonText.Compact(merged),
+                stored.Version,
+                notAfter,
+                stop
+            );
             if (written == WriteOutcome.Refused)
             {
                 return HttpReply.ErrorPage(409);
@@ -76,7 +79,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
     public async ValueTask<HttpReply> PutAsync(JsonElement body, ConfigAccess access, CancellationToken stop)
     {
         var notAfter = Instant.Now(clock) + status.RetryTimeout;
-        var reading = await dcs.ReadFreshAsync(notAfter, stop).ConfigureAwait(false);
+        var reading = await dcs.ReadFreshAsync(notAfter, stop);
         if (reading is not DcsReading.Answered { Cluster: var cluster })
         {
             return status.StoreIsSilent();
@@ -97,8 +100,7 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
 
         if (stored is null || !JsonNode.DeepEquals(stored, given))
         {
-            var written = await dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(given), expected, notAfter, stop)
-                .ConfigureAwait(false);
+            var written = await dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(given), expected, notAfter, stop);
             if (written != WriteOutcome.Written)
             {
                 return HttpReply.ErrorPage(502);
@@ -108,13 +110,10 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         return access.Show(given);
     }
 
-    /// <summary>The stored configuration; an error when it is not a JSON object.</summary>
+    /// <summary>Returns the stored configuration, or 502 if it is not a JSON object.</summary>
     public static HttpReply Show(ConfigDocument config, ConfigAccess access) =>
         DynamicDocument.Parse(config.Json) is { } stored ? access.Show(stored) : HttpReply.ErrorPage(502);
 
     private static HttpReply OutcomeIsUnknown() =>
-        HttpReply.Text(
-            503,
-            "The configuration store did not confirm the change: look at GET /config before repeating it"
-        );
+        HttpReply.Text(503, "The DCS did not confirm the change: check GET /config before you retry");
 }

@@ -5,11 +5,16 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>Validates dynamic configurations for the REST API, with the catalog of the local server.</summary>
-/// <param name="catalog">Returns null while this member has never reached its server.</param>
+/// <summary>
+/// Validates a dynamic configuration for the REST API against the parameter catalog of the local server.
+/// </summary>
+/// <param name="catalog">Returns null if this member has never connected to its server.</param>
 internal sealed class ConfigValidator(Func<IParameterCatalog?> catalog)
 {
-    /// <summary>Invalid settings that a request does not touch pass, so that a cluster can always be paused.</summary>
+    /// <summary>
+    /// Validates the settings that a request changes. Other invalid settings are tolerated, so that a cluster can
+    /// always be paused.
+    /// </summary>
     /// <param name="document">The configuration that would be written.</param>
     /// <param name="request">The body of the request.</param>
     /// <returns>400 with one line for each invalid setting; null if the document may be written.</returns>
@@ -26,17 +31,19 @@ internal sealed class ConfigValidator(Func<IParameterCatalog?> catalog)
         var document = DynamicDocument.Parse(body) ?? [];
         if (access.WhyForbidden(stored: null, document) is { } why)
         {
-            return new(HttpReply.Text(422, why));
+            return ValueTask.FromResult(HttpReply.Text(422, why));
         }
 
         if (catalog() is not { } known)
         {
-            return new(HttpReply.Text(503, "This member has not read the parameter catalog of its server yet"));
+            return ValueTask.FromResult(
+                HttpReply.Text(503, "This member has not read the parameter catalog of its server yet")
+            );
         }
 
-        // Not 400: the caller must be able to tell this verdict from a request that was not understood.
+        // Use 422 instead of 400, so that the caller can distinguish an invalid configuration from a malformed request.
         var invalid = CheckedConfig.Of(document, catalog: known).Invalid;
-        return new(Rejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid"));
+        return ValueTask.FromResult(Rejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid"));
     }
 
     // Plain text, because the lines quote the request.

@@ -6,25 +6,29 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
-/// <summary>Reads another member's answer to <c>POST /failsafe</c>.</summary>
+/// <summary>Parses another member's response to <c>POST /failsafe</c>.</summary>
 internal static class ConsentAnswerReader
 {
-    /// <summary>An unreadable answer is a refusal. Never throws.</summary>
+    /// <summary>Never throws. A malformed response counts as a refusal.</summary>
     public static ConsentReading Read(NodeName member, HttpResponseMessage response, string body)
     {
         if (response.StatusCode != HttpStatusCode.OK || body != "Accepted")
         {
             var text = body.StartsWith('<') ? response.ReasonPhrase ?? "" : body;
-            return new(member, PromisedFor: null, $"{(int)response.StatusCode} {PrintableText.Excerpt(text)}");
+            return new ConsentReading(
+                member,
+                PromisedFor: null,
+                $"{(int)response.StatusCode} {PrintableText.Excerpt(text)}"
+            );
         }
 
         if (PromisedFor(Header(response, "ttl")) is not { } promisedFor)
         {
-            return new(member, PromisedFor: null, "its ttl header is not a number of seconds");
+            return new ConsentReading(member, PromisedFor: null, "its ttl header is not a number of seconds");
         }
 
         var isKnown = long.TryParse(Header(response, "lsn"), CultureInfo.InvariantCulture, out var lsn) && lsn > 0;
-        return new(member, promisedFor, "") { Position = isKnown ? new((ulong)lsn) : Lsn.Unknown };
+        return new ConsentReading(member, promisedFor, "") { Position = isKnown ? new Lsn((ulong)lsn) : Lsn.Unknown };
     }
 
     private static TimeSpan? PromisedFor(string? ttl)

@@ -5,16 +5,21 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>Which status code a health check, <c>/liveness</c> and <c>/readiness</c> get. Pure.</summary>
+/// <summary>
+/// Pure functions that decide the result of the health checks, <c>/liveness</c> and <c>/readiness</c>.
+/// </summary>
 /// <remarks>
-/// Load balancers route writes by these codes: 200 on <c>/primary</c> on two nodes at once is two writers (S1).
+/// Load balancers route writes by these results, so two nodes must never return 200 for <c>/primary</c> at the same
+/// time (invariant S1 in docs/invariants.md).
 /// </remarks>
 internal static class HealthRules
 {
     private const int Ok = 200;
     private const int Unavailable = 503;
 
-    /// <summary>The code of the generic health check: 200 or 503.</summary>
+    /// <summary>
+    /// Returns 200 or 503 for a health check. As in Patroni, most endpoints match a substring of the path.
+    /// </summary>
     public static int Check(NodeFacts facts, Instant now, RequestTarget target)
     {
         if (facts.Status.IsStale(now))
@@ -49,7 +54,10 @@ internal static class HealthRules
         return CodeFor(IsOkForReaders(facts, isLeader, path, target) && TagsMatch(facts, target));
     }
 
-    /// <summary><c>GET /liveness</c>: the loop runs, or is only a little late.</summary>
+    /// <summary>
+    /// <c>GET /liveness</c>: whether the HA loop is on time, or late by less than <c>ttl</c> (twice <c>ttl</c> without
+    /// a running primary).
+    /// </summary>
     public static bool IsAlive(NodeFacts facts, Instant now)
     {
         var status = facts.Status;
@@ -57,7 +65,9 @@ internal static class HealthRules
         return status.IsPaused || status.NextRun + (hasPrimary ? status.Settings.Ttl : status.Settings.Ttl * 2) > now;
     }
 
-    /// <summary><c>GET /readiness</c>: the leader, or a replica that streams and is close enough.</summary>
+    /// <summary>
+    /// <c>GET /readiness</c>: whether the node is the leader, or a streaming replica within the allowed lag.
+    /// </summary>
     public static bool IsReady(NodeFacts facts, Instant now, RequestTarget target)
     {
         if (facts.Status.IsStale(now))
@@ -98,8 +108,8 @@ internal static class HealthRules
             : isLeader && facts.IsStandbyCluster && (facts.Role is "replica" or "standby_leader");
 
     /// <summary>
-    /// While the cluster is paused and the store does not answer, the operator is responsible, and only the server's own role is known. Old data
-    /// from the store does not tell who leads now.
+    /// While the cluster is paused and the DCS is unreachable, the operator is in control and only the role of the
+    /// local server counts. An old cluster state does not show which node is the leader now.
     /// </summary>
     private static bool IsPausedWithoutView(NodeFacts facts) => facts.Status.Cluster is null && facts.Status.IsPaused;
 
@@ -142,17 +152,13 @@ internal static class HealthRules
 
     private static bool IsReplica(NodeFacts facts, bool isLeader, RequestTarget target)
     {
-        if (
-            facts.Status.Settings.Tags.NoLoadBalance
-            || facts.Status.RefusesReaders
-            || facts.Role != "replica"
-            || facts.State != "running"
-        )
+        var isExcluded = facts.Status.Settings.Tags.NoLoadBalance || facts.Status.RefusesReaders;
+        if (isExcluded || facts.Role != "replica" || facts.State != "running")
         {
             return false;
         }
 
-        // The leader of a standby cluster is a replica for PostgreSQL, but clients should not read from it as a replica.
+        // A standby leader is in recovery, but it must not pass the replica health checks.
         if (isLeader && facts.IsStandbyCluster && !IsPausedWithoutView(facts))
         {
             return false;

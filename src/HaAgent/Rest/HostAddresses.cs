@@ -8,13 +8,13 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Rest;
 
-/// <summary>Addresses of host names, by a resolver that is given up on after two seconds.</summary>
+/// <summary>Resolves host names, with a timeout of two seconds.</summary>
 internal static class HostAddresses
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <returns>Empty when the name has none, or the resolver did not answer in time.</returns>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <returns>An empty array if the name does not resolve or the lookup times out.</returns>
+    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was canceled.</exception>
     public static async Task<ImmutableArray<IPAddress>> ResolveAsync(
         string host,
         TimeProvider clock,
@@ -29,9 +29,7 @@ internal static class HostAddresses
 
         try
         {
-            var found = await Dns.GetHostAddressesAsync(name, stop)
-                .WaitAsync(Patience, clock, stop)
-                .ConfigureAwait(false);
+            var found = await Dns.GetHostAddressesAsync(name, stop).WaitAsync(Patience, clock, stop);
             return [.. found.Select(Plain).Distinct()];
         }
         catch (Exception e) when (e is SocketException or TimeoutException or ArgumentException)
@@ -49,14 +47,12 @@ internal static class HostAddresses
     private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 }
 
-/// <summary>
-/// The addresses of the members' REST APIs, looked up when an unsafe request comes and kept for a moment.
-/// </summary>
+/// <summary>Resolves the host names of members on demand for access checks, and caches the results briefly.</summary>
 internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
 {
     private static readonly TimeSpan KeepFor = TimeSpan.FromSeconds(30);
 
-    /// <summary>Short, so that one lost DNS answer does not lock a leader out of failsafe mode.</summary>
+    /// <summary>Short, so that one lost DNS response does not lock a leader out of failsafe mode.</summary>
     private static readonly TimeSpan KeepFailureFor = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, (Instant Until, ImmutableArray<IPAddress> Addresses)> _known = new();
@@ -67,7 +63,7 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
         {
             if (
                 Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url)
-                && (await AddressesAsync(url.Host, stop).ConfigureAwait(false)).Contains(address)
+                && (await AddressesAsync(url.Host, stop)).Contains(address)
             )
             {
                 return true;
@@ -85,7 +81,7 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
             if (
                 source is not null
                 && Uri.TryCreate(text, UriKind.Absolute, out var url)
-                && (await AddressesAsync(url.Host, stop).ConfigureAwait(false)).Any(host => ConnectsFrom(host, source))
+                && (await AddressesAsync(url.Host, stop)).Any(host => ConnectsFrom(host, source))
             )
             {
                 return true;
@@ -111,10 +107,10 @@ internal sealed class MemberAddresses(TimeProvider clock, ILogger logger)
             return known.Addresses;
         }
 
-        var addresses = await HostAddresses.ResolveAsync(host, clock, stop).ConfigureAwait(false);
+        var addresses = await HostAddresses.ResolveAsync(host, clock, stop);
         if (addresses.IsEmpty)
         {
-            RestLog.UnresolvedMember(logger, host, "no such host, or no answer in time");
+            RestLog.UnresolvedMember(logger, host, "no such host, or the lookup timed out");
         }
 
         _known[host] = (addresses.IsEmpty ? Instant.Now(clock) + KeepFailureFor : now + KeepFor, addresses);

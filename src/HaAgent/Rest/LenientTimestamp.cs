@@ -4,7 +4,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
-/// <summary>What a <c>scheduled_at</c> was understood as.</summary>
+/// <summary>The result of parsing the time of a scheduled restart or switchover.</summary>
 internal enum TimestampReading
 {
     Unparsable,
@@ -16,10 +16,12 @@ internal enum TimestampReading
 }
 
 /// <summary>
-/// Timestamps as operators type them: ISO 8601 with <c>T</c> or a space, short offsets, and RFC 2822.
+/// Parses timestamps as operators type them: ISO 8601 with <c>T</c> or a space and with short offsets, and RFC 2822.
 /// </summary>
 internal static partial class LenientTimestamp
 {
+    private const int MaxOffsetMinutes = 14 * 60;
+
     public static TimestampReading TryParse(string text, out DateTimeOffset at)
     {
         at = default;
@@ -57,7 +59,7 @@ internal static partial class LenientTimestamp
             return TimestampReading.OutOfRange;
         }
 
-        at = new(DateTime.SpecifyKind(local, DateTimeKind.Unspecified), offset);
+        at = new DateTimeOffset(DateTime.SpecifyKind(local, DateTimeKind.Unspecified), offset);
         return Bounded(at);
     }
 
@@ -82,7 +84,8 @@ internal static partial class LenientTimestamp
         var minutes =
             (int.Parse(digits[..2], CultureInfo.InvariantCulture) * 60)
             + int.Parse(digits[2..], CultureInfo.InvariantCulture);
-        return minutes > 14 * 60 ? null : TimeSpan.FromMinutes(zone[0] == '-' ? -minutes : minutes);
+        var signedMinutes = zone[0] == '-' ? -minutes : minutes;
+        return minutes > MaxOffsetMinutes ? null : TimeSpan.FromMinutes(signedMinutes);
     }
 
     private static bool TryParseRfc2822(string text, out DateTimeOffset at) =>

@@ -10,13 +10,17 @@ using HaAgent.Rest.Tls;
 
 namespace HaAgent.Rest;
 
-/// <summary>Requests to the other members' REST APIs, with the credentials and certificates of the <c>ctl</c> section.</summary>
+/// <summary>
+/// Sends requests to the REST APIs of other members, using the credentials and certificates of the <c>ctl</c> section.
+/// </summary>
 internal sealed class MemberClient : IDisposable
 {
-    /// <summary>After this time names are looked up again, and certificates are checked again.</summary>
+    /// <summary>
+    /// Connections are reopened after this time, which repeats the DNS lookup and the certificate check.
+    /// </summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long a connection may take to open, the TLS handshake included.</summary>
+    /// <summary>The timeout for opening a connection, including the TLS handshake.</summary>
     public static readonly TimeSpan UsualConnectTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TimeSpan _connectTimeout;
@@ -28,15 +32,17 @@ internal sealed class MemberClient : IDisposable
     {
         _connectTimeout = connectTimeout;
         _logger = logger;
-        _means = new(Client(MemberTls.Fallback(settings)), MemberTls.AgentVerifies(settings), settings);
+        _means = new Means(CreateHttpClient(MemberTls.Fallback(settings)), MemberTls.AgentVerifies(settings), settings);
         Use(settings);
     }
 
     /// <summary>
-    /// Changes the certificate and the password for the next request. Files are read again. If one cannot be used, the old ones stay in use.
+    /// Applies new credentials and rereads the certificate files. If a file is unusable, the previous certificates stay
+    /// in use.
     /// </summary>
     /// <remarks>
-    /// A replaced client is not disposed, because that would break a request of an election. Its idle connections close by themselves.
+    /// The replaced HTTP client is not disposed, because that could abort a request during an election. Its idle
+    /// connections close by themselves.
     /// </remarks>
     public void Use(CtlOptions settings)
     {
@@ -47,8 +53,8 @@ internal sealed class MemberClient : IDisposable
         {
             _means =
                 verifies || verified
-                    ? new(Client(MemberTls.BetweenAgents(settings)), verifies, settings)
-                    : new(client, Verifies: false, settings);
+                    ? new Means(CreateHttpClient(MemberTls.BetweenAgents(settings)), verifies, settings)
+                    : new Means(client, Verifies: false, settings);
         }
         catch (ConfigurationException e)
         {
@@ -57,13 +63,16 @@ internal sealed class MemberClient : IDisposable
                 {
                     Settings = settings,
                 }
-                : new(Client(MemberTls.Fallback(settings)), verifies, settings);
+                : new Means(CreateHttpClient(MemberTls.Fallback(settings)), verifies, settings);
             PeersLog.CertificateKept(_logger, e.Message);
         }
     }
 
-    /// <exception cref="HttpRequestException">No answer, like some others that the platform's client throws.</exception>
-    /// <param name="json">The body; null: none.</param>
+    /// <summary>Sends a request and buffers the response.</summary>
+    /// <param name="json">The request body; null for none.</param>
+    /// <exception cref="HttpRequestException">
+    /// The request failed. Other exceptions of <see cref="HttpClient"/> also pass through.
+    /// </exception>
     public async Task<HttpResponseMessage> SendAsync(
         HttpMethod method,
         Uri url,
@@ -75,7 +84,8 @@ internal sealed class MemberClient : IDisposable
         using var request = new HttpRequestMessage(method, url);
         if (json is not null)
         {
-            request.Content = new StringContent(json, Encoding.UTF8, "application/json"); // disposed of with the request
+            // Disposed with the request.
+            request.Content = new StringContent(json, Encoding.UTF8, "application/json");
         }
 
         if (CtlOptions.NeedsCredentials(method) && CredentialsFor(url, means.Settings) is { } credentials)
@@ -108,16 +118,17 @@ internal sealed class MemberClient : IDisposable
         return null;
     }
 
-    private HttpClient Client(SslClientAuthenticationOptions tls)
+    private HttpClient CreateHttpClient(SslClientAuthenticationOptions tls)
     {
         var handler = new SocketsHttpHandler
         {
-            UseProxy = false, // a proxy in the environment is for the outside, not for other members
+            UseProxy = false, // A proxy from the environment is meant for external traffic.
             UseCookies = false,
             AllowAutoRedirect = false,
             ActivityHeadersPropagator = null,
             ConnectTimeout = _connectTimeout,
-            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60), // below the server's own patience
+            // Shorter than the server's keep-alive timeout.
+            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60),
             PooledConnectionLifetime = ConnectionLifetime,
             MaxConnectionsPerServer = 4,
             ConnectCallback = (context, stop) => ConnectAsync(context, tls, stop),
@@ -134,7 +145,10 @@ internal sealed class MemberClient : IDisposable
         return client;
     }
 
-    /// <summary>The platform's own exception does not tell a member that refuses our certificate from one that is gone.</summary>
+    /// <summary>
+    /// Performs the TLS handshake here, because the exceptions of <see cref="HttpClient"/> do not distinguish a member
+    /// that rejects the client certificate from one that is down.
+    /// </summary>
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,
         SslClientAuthenticationOptions tls,

@@ -5,15 +5,20 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
-/// <summary><c>GET /metrics</c> in Prometheus' text format: Patroni's metrics in its order, then our own.</summary>
-/// <remarks>Rendered once per change of what it tells; only the value that runs with the clock is put in for each answer.</remarks>
+/// <summary>
+/// The response of <c>GET /metrics</c> in the Prometheus text format: Patroni's metrics in Patroni's order, followed by
+/// those of HaAgent.
+/// </summary>
+/// <remarks>
+/// The text is rendered once per status change. Only the remaining write authority is inserted per request.
+/// </remarks>
 internal sealed class MetricsDocument
 {
     private readonly NodeFacts? _facts;
     private readonly ProcessFigures _process;
     private readonly (byte[] Before, byte[] After) _text;
 
-    /// <param name="facts">Null before the first turn of the loop.</param>
+    /// <param name="facts">Null until the HA loop has published its first status.</param>
     public MetricsDocument(NodeFacts? facts, string scope, string name, ProcessFigures process)
     {
         (_facts, _process) = (facts, process);
@@ -92,7 +97,7 @@ internal sealed class MetricsDocument
             "patroni_postgres_server_version",
             "Version of PostgreSQL as a number.",
             (sql is null ? 0 : facts!.Reading.ServerVersion).ToString(CultureInfo.InvariantCulture)
-        ); // an answer implies facts
+        ); // A SQL reading implies that the node status exists.
     }
 
     private static void WriteCluster(MetricsText metrics, NodeFacts? facts)
@@ -100,7 +105,7 @@ internal sealed class MetricsDocument
         var status = facts?.Status;
         metrics.Flag(
             "patroni_cluster_unlocked",
-            "1 if nobody holds the leader key, or the store is not known.",
+            "1 if no member holds the leader lock, or the cluster state is unknown.",
             facts?.IsUnlocked ?? true
         );
         metrics.Flag(
@@ -121,7 +126,7 @@ internal sealed class MetricsDocument
         );
         metrics.Gauge(
             "patroni_dcs_last_seen",
-            "Last full read of the store, seconds since the epoch.",
+            "Last full read of the DCS, seconds since the epoch.",
             (status?.DcsLastSeen?.ToUnixTimeSeconds() ?? 0).ToString(CultureInfo.InvariantCulture)
         );
         metrics.Flag(
@@ -136,7 +141,7 @@ internal sealed class MetricsDocument
             "State of PostgreSQL as a number.",
             (isUnknown ? -1 : (int)facts!.Status.State).ToString(CultureInfo.InvariantCulture),
             StateValues
-        ); // checked the line above
+        ); // A null status counts as unknown.
     }
 
     private const string StateValues =

@@ -4,7 +4,9 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Rest;
 
-/// <summary>Metrics in Prometheus' text format, every sample with the labels of this node.</summary>
+/// <summary>
+/// Writes metrics in the Prometheus text format. Every sample has the <c>scope</c> and <c>name</c> labels.
+/// </summary>
 internal sealed class MetricsText(string scope, string name)
 {
     private readonly StringBuilder _text = new(8192);
@@ -16,16 +18,18 @@ internal sealed class MetricsText(string scope, string name)
     public void Gauge(string metric, string help, string value, string? comment = null) =>
         Add(metric, "gauge", help, value, comment);
 
-    /// <summary>The one sample whose value changes with the clock: it is put in with each answer.</summary>
+    /// <summary>
+    /// Writes a gauge without its value, which is inserted per request. Only one placeholder is supported.
+    /// </summary>
     public void GaugeOfTheMoment(string metric, string help)
     {
         Gauge(metric, help, "");
-        _gap = _text.Length - 1; // before the end of the line
+        _gap = _text.Length - 1; // Before the line break.
     }
 
-    public void Counter(string metric, string help, string value) => Add(metric, "counter", help, value, null);
+    public void Counter(string metric, string help, string value) => Add(metric, "counter", help, value, comment: null);
 
-    /// <summary>One sample for each value of another label; without any there is no sample.</summary>
+    /// <summary>Writes one sample for each value of an additional label.</summary>
     public void Labelled(
         string metric,
         string type,
@@ -34,17 +38,17 @@ internal sealed class MetricsText(string scope, string name)
         IEnumerable<(string Label, string Value)> samples
     )
     {
-        Describe(metric, type, help, null);
+        Describe(metric, type, help, comment: null);
         foreach (var (value, sample) in samples)
         {
             Sample(metric, sample, (label, value));
         }
     }
 
-    /// <summary>Prometheus counts in each class whatever is in the classes below it.</summary>
+    /// <summary>Writes a histogram. Its buckets are cumulative, as Prometheus requires.</summary>
     public void Histogram(string metric, string help, DelayHistogram delays)
     {
-        Describe(metric, "histogram", help, null);
+        Describe(metric, "histogram", help, comment: null);
         for (var bound = 0; bound < DelayHistogram.Bounds.Length; bound++)
         {
             Sample(metric + "_bucket", Number(delays.CountUpTo(bound)), ("le", Number(DelayHistogram.Bounds[bound])));
@@ -55,10 +59,10 @@ internal sealed class MetricsText(string scope, string name)
         Sample(metric + "_count", Number(delays.Count));
     }
 
-    /// <summary>In seconds.</summary>
+    /// <summary>Formats a duration in seconds.</summary>
     public static string Number(TimeSpan span) => span.TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture);
 
-    /// <summary>Since the epoch; 0 when it is not known.</summary>
+    /// <summary>Formats a time as seconds since the epoch; 0 if it is null.</summary>
     public static string Seconds(DateTimeOffset? at) =>
         at is { } time
             ? ((decimal)(time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerSecond).ToString(
@@ -67,7 +71,7 @@ internal sealed class MetricsText(string scope, string name)
             )
             : "0";
 
-    /// <summary>What comes before the value of the moment, and what comes after it.</summary>
+    /// <summary>Returns the UTF-8 text before and after the placeholder value.</summary>
     public (byte[] Before, byte[] After) Pieces()
     {
         var text = _text.ToString();

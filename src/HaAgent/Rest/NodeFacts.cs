@@ -6,7 +6,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// A published status in the terms of the answers. It has no clock: the caller says what is still valid.
+/// The state of this node as the REST API reports it, derived from a status that the HA loop published. The class has
+/// no clock, so the caller decides which inputs are still valid.
 /// </summary>
 internal sealed class NodeFacts
 {
@@ -14,10 +15,10 @@ internal sealed class NodeFacts
 
     private readonly bool _isStale;
 
-    /// <param name="cluster">What the store said, while it is not too old for readers; null: nothing is known of the cluster.</param>
-    /// <param name="fresh">A reading taken for this answer; null: the published one.</param>
+    /// <param name="cluster">The cluster state if it is recent enough for health checks; otherwise null.</param>
+    /// <param name="fresh">A reading taken for this request; null uses the published reading.</param>
     /// <param name="isStale">
-    /// The loop has not published anything for too long, so nothing that it published is still valid.
+    /// The HA loop has not published a status for too long, so this one is no longer valid.
     /// </param>
     public NodeFacts(NodeStatus status, ClusterState? cluster, PostgresReading? fresh = null, bool isStale = false)
     {
@@ -27,7 +28,7 @@ internal sealed class NodeFacts
         Reading = fresh ?? status.Postgres;
         Modes = ClusterModes.From(cluster?.Config, status.Settings);
 
-        // Patroni asks PostgreSQL only in these states. In all others only the state itself is known.
+        // Patroni queries PostgreSQL only in these states. Otherwise it reports only the state.
         var mayBeAsked = status.State is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting;
         Sql = mayBeAsked && !isStale ? Reading.Sql as SqlReading.Answered : null;
         State =
@@ -50,39 +51,45 @@ internal sealed class NodeFacts
 
     public NodeStatus Status { get; }
 
-    /// <summary>As the store last described it, if that is recent enough for readers.</summary>
+    /// <summary>The last cluster state if it is recent enough for health checks; otherwise null.</summary>
     public ClusterState? Cluster { get; }
     public PostgresReading Reading { get; }
     public ClusterModes Modes { get; }
 
-    /// <summary>The probe's answer; null when there is none.</summary>
+    /// <summary>The result of the SQL probe; null if there is none.</summary>
     public SqlReading.Answered? Sql { get; }
 
-    /// <summary>As published; <c>unknown</c> while a running server cannot be asked.</summary>
+    /// <summary>
+    /// The published state, or <c>unknown</c> if the status is stale or a running server cannot be queried.
+    /// </summary>
     public string State { get; }
 
-    /// <summary>By what the server says of recovery; else the role the agent gave it.</summary>
+    /// <summary>
+    /// Derived from the recovery state of the server if that is known; otherwise the role that the agent assigned.
+    /// </summary>
     public string Role { get; }
 
     public bool IsSyncStandby { get; }
     public bool IsQuorumStandby { get; }
     public string? ReplicationState => Sql is { InRecovery: true } ? Sql.ReplicationState : null;
 
-    /// <summary>For people who look at a server that hangs. No client is sent to it because of old data.</summary>
+    /// <summary>
+    /// Falls back to the last known state while the server is unresponsive. For display only: health checks must not
+    /// route clients based on old data.
+    /// </summary>
     public string? ShownReplicationState =>
         ReplicationState
         ?? (Status.State == PostgresState.Running && Sql is null && !_isStale ? Status.LastReplicationState : null);
 
-    /// <summary>The highest known position of the leader.</summary>
+    /// <summary>The highest known LSN of the leader.</summary>
     public Lsn LeaderLsn { get; }
 
     public Lsn Replayed => Sql is { InRecovery: true } ? Sql.Replayed : Lsn.Unknown;
 
-    /// <summary>Received by the WAL receiver; before there was one, what was replayed.</summary>
-    public Lsn Received =>
-        Sql is { InRecovery: true } ? (Sql.Received.IsKnown ? Sql.Received : Sql.Replayed) : Lsn.Unknown;
+    /// <summary>The LSN that the WAL receiver has reached, or the replay LSN if no receiver has run yet.</summary>
+    public Lsn Received => Sql is { InRecovery: true, Received.IsKnown: true } ? Sql.Received : Replayed;
 
-    /// <summary>The role alone tells it while there is no view of the configuration.</summary>
+    /// <summary>Also checks the role, because the dynamic configuration may be unknown.</summary>
     public bool IsStandbyCluster => Modes.StandbyCluster || Status.Role == PostgresRole.StandbyLeader;
 
     public bool IsUnlocked => Cluster is null or { IsUnlocked: true };

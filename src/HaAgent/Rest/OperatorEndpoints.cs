@@ -6,7 +6,10 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>Requests of operators. The core decides and acts; this class passes the request on and reports the result.</summary>
+/// <summary>
+/// Handles reload, switchover, failover and promotion check requests. The HA loop decides and acts; this class forwards
+/// the request and reports the result.
+/// </summary>
 internal sealed class OperatorEndpoints(
     RequestDesk desk,
     IDcs dcs,
@@ -20,37 +23,41 @@ internal sealed class OperatorEndpoints(
         desk.Leave(new OperatorRequest.Reload()) ? HttpReply.Text(202, "reload scheduled") : RequestDesk.TooMany();
 
     /// <summary>
-    /// <c>POST /switchover</c> and <c>POST /failover</c>. A client that leaves does not cancel what was admitted.
+    /// <c>POST /switchover</c> and <c>POST /failover</c>. An accepted request continues even if the client disconnects.
     /// </summary>
     public async ValueTask<HttpReply> SwitchoverAsync(RestRequest request, bool isFailover)
     {
-        var (body, refusal) = await RequestBody.ReadAsync(request).ConfigureAwait(false);
+        var (body, refusal) = await RequestBody.ReadAsync(request);
         if (body is null)
         {
-            return refusal!; // the one or the other
+            return refusal!; // There is a refusal whenever there is no body.
         }
 
         var isPaused = answers.Status?.IsPaused == true;
         var judged = SwitchoverBody.Parse(isFailover, body.Value, isPaused, clock.GetUtcNow());
-        if (judged.IsRenamedFailover)
+        if (judged.IsFailoverWithLeader)
         {
             RestLog.FailoverWithLeader(logger);
         }
 
         return judged.Request is null
             ? HttpReply.Text(judged.Code, judged.Text)
-            : await AwaitOutcomeAsync(judged.Request, request.Stop).ConfigureAwait(false);
+            : await AwaitOutcomeAsync(judged.Request, request.Stop);
     }
 
-    /// <summary><c>POST /check-promotion</c>: 200 if no commit of the source is missing, else 412.</summary>
+    /// <summary>
+    /// <c>POST /check-promotion</c>: 200 if this standby cluster has every commit of its source, otherwise 412.
+    /// </summary>
     public ValueTask<HttpReply> CheckPromotionAsync(CancellationToken stop) =>
         desk.AwaitEndAsync(new OperatorRequest.CheckPromotion(), patience: null, stop);
 
-    /// <summary><c>DELETE /switchover</c>: only a scheduled one counts.</summary>
+    /// <summary>
+    /// <c>DELETE /switchover</c>: cancels a scheduled switchover. An immediate one cannot be canceled.
+    /// </summary>
     public async ValueTask<HttpReply> CancelSwitchoverAsync(CancellationToken stop)
     {
         var notAfter = Instant.Now(clock) + status.RetryTimeout;
-        var reading = await dcs.ReadFreshAsync(notAfter, stop).ConfigureAwait(false);
+        var reading = await dcs.ReadFreshAsync(notAfter, stop);
         if (reading is not DcsReading.Answered { Cluster: var cluster })
         {
             return status.StoreIsSilent();
@@ -61,17 +68,14 @@ internal sealed class OperatorEndpoints(
             return HttpReply.Text(404, "no switchover is scheduled");
         }
 
-        // The value is emptied and the key not deleted, as Patroni does, because its watchers wait for a change of the value.
-        var written = await dcs.WriteAsync(DcsRecord.Failover, "{}", cluster.Failover.Version, notAfter, stop)
-            .ConfigureAwait(false);
+        // Like Patroni, write an empty value instead of deleting the key, because its watchers wait for a changed
+        // value.
+        var written = await dcs.WriteAsync(DcsRecord.Failover, "{}", cluster.Failover.Version, notAfter, stop);
         return written switch
         {
             WriteOutcome.Written => HttpReply.Text(200, "scheduled switchover deleted"),
             WriteOutcome.Refused => HttpReply.ErrorPage(409),
-            _ => HttpReply.Text(
-                503,
-                "The configuration store did not confirm the change: look at GET /cluster before repeating it"
-            ),
+            _ => HttpReply.Text(503, "The DCS did not confirm the change: check GET /cluster before you retry"),
         };
     }
 

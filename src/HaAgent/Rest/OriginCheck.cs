@@ -4,9 +4,9 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>Recognises requests that a browser sends for a page which this agent has not served.</summary>
+/// <summary>Detects cross-origin requests from browsers, to prevent cross-site request forgery.</summary>
 /// <remarks>
-/// A browser adds <c>Origin</c> to every state-changing request, and a page cannot forge it or
+/// A browser adds <c>Origin</c> to every state-changing request, and a page cannot forge that header or
 /// <c>Sec-Fetch-Site</c> (Fetch Standard, "forbidden request-header"). Other clients send neither.
 /// </remarks>
 internal sealed class OriginCheck(RestApiOptions options)
@@ -39,8 +39,8 @@ internal sealed class OriginCheck(RestApiOptions options)
     }
 
     /// <summary>
-    /// An attacker can point the name of their own site at this host, which makes their page same-origin. The browser
-    /// has no password for that name, and does not accept this agent's certificate for it.
+    /// An attacker can point their own domain at this host, which makes their page same-origin. A password or TLS
+    /// prevents that attack: the browser has no password for that domain, and rejects this agent's certificate for it.
     /// </summary>
     private bool MayBeDnsRebinding(Uri page) =>
         options is { Authentication: null, Tls: null }

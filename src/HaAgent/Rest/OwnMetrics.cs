@@ -6,9 +6,9 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Rest;
 
-/// <summary>What metrics tell beside the published status.</summary>
-/// <param name="StoreRoundTrips">How long etcd took to answer single requests.</param>
-/// <param name="CertificateExpiry">Null: the API speaks plain HTTP.</param>
+/// <summary>The metric values that do not come from the published node status.</summary>
+/// <param name="StoreRoundTrips">The latency of individual DCS requests.</param>
+/// <param name="CertificateExpiry">Null if the API does not use TLS.</param>
 internal sealed record ProcessFigures(
     int LogQueueLength,
     long LogRecordsLost,
@@ -16,40 +16,17 @@ internal sealed record ProcessFigures(
     DateTimeOffset? CertificateExpiry
 );
 
-/// <summary>The part of <c>GET /metrics</c> that Patroni does not have: <c>haagent_*</c>.</summary>
+/// <summary>Writes the <c>haagent_*</c> metrics, which Patroni does not have.</summary>
 internal static class OwnMetrics
 {
-    /// <param name="status">Null before the first turn of the loop.</param>
+    /// <param name="status">Null until the HA loop has published its first status.</param>
     public static void Write(MetricsText metrics, NodeStatus? status, ProcessFigures process)
     {
-        metrics.GaugeOfTheMoment(
-            "haagent_authority_left_seconds",
-            "For how long this node may lead without another word of the store; 0 if it does not lead, +Inf under a pause without a lease."
-        );
-        var delays = status?.RenewalDelays ?? DelayHistogram.Empty;
-        metrics.Gauge(
-            "haagent_lease_stall_seconds",
-            "How late a due renewal of the lease was sent, at worst.",
-            MetricsText.Number(delays.Worst)
-        );
-        metrics.Histogram(
-            "haagent_lease_renewal_delay_seconds",
-            "How late due renewals of the lease were sent.",
-            delays
-        );
-        metrics.Histogram(
-            "haagent_lease_renewal_answer_seconds",
-            "How long after a renewal of the lease was sent the agent knew what came of it.",
-            status?.RenewalAnswers ?? DelayHistogram.Empty
-        );
-        metrics.Histogram(
-            "haagent_dcs_round_trip_seconds",
-            "How long the store took to answer a request.",
-            process.StoreRoundTrips
-        );
+        WriteLease(metrics, status);
+        metrics.Histogram("haagent_dcs_round_trip_seconds", "Latency of DCS requests.", process.StoreRoundTrips);
         metrics.Gauge(
             "haagent_guard_state",
-            "What the lease guard does.",
+            "State of the lease guard.",
             Number(GuardState(status?.Guard)),
             "Values: 0=off, 1=watching, 2=missing, 3=fired"
         );
@@ -63,7 +40,7 @@ internal static class OwnMetrics
         );
         metrics.Gauge(
             "haagent_watchdog_state",
-            "What the host's watchdog device does.",
+            "State of the host's watchdog device.",
             Number(WatchdogState(status?.Guard)),
             "Values: 0=not active, 1=active, 2=required and not usable"
         );
@@ -74,18 +51,39 @@ internal static class OwnMetrics
         );
         metrics.Gauge(
             "haagent_in_trouble",
-            "Value is 1 while this node cannot mend something by itself; haagentctl list says what.",
+            "Value is 1 while this node has a problem that needs an operator; haagentctl list shows it.",
             Number(status?.Trouble is null ? 0 : 1)
         );
         WriteLoop(metrics, status?.Figures ?? LoopFigures.None);
-        metrics.Gauge(
-            "haagent_log_queue_length",
-            "Log records that wait to be written.",
-            Number(process.LogQueueLength)
+        WriteProcess(metrics, process);
+    }
+
+    private static void WriteLease(MetricsText metrics, NodeStatus? status)
+    {
+        metrics.GaugeOfTheMoment(
+            "haagent_authority_left_seconds",
+            "Time until the write authority of this node expires unless it is renewed; 0 if the node is not the leader, +Inf while paused without a lease."
         );
+        var delays = status?.RenewalDelays ?? DelayHistogram.Empty;
+        metrics.Gauge(
+            "haagent_lease_stall_seconds",
+            "Longest delay in sending a due lease renewal.",
+            MetricsText.Number(delays.Worst)
+        );
+        metrics.Histogram("haagent_lease_renewal_delay_seconds", "Delay in sending due lease renewals.", delays);
+        metrics.Histogram(
+            "haagent_lease_renewal_answer_seconds",
+            "Time from sending a lease renewal until the HA loop knew its result.",
+            status?.RenewalAnswers ?? DelayHistogram.Empty
+        );
+    }
+
+    private static void WriteProcess(MetricsText metrics, ProcessFigures process)
+    {
+        metrics.Gauge("haagent_log_queue_length", "Log records waiting to be written.", Number(process.LogQueueLength));
         metrics.Counter(
             "haagent_log_records_lost_total",
-            "Log records that could not be written, or not in time.",
+            "Log records lost because the queue was full or a write failed.",
             Number(process.LogRecordsLost)
         );
         if (process.CertificateExpiry is { } expiry)
@@ -98,23 +96,30 @@ internal static class OwnMetrics
         }
     }
 
-    public static string AuthorityLeft(NodeStatus? status, Instant now) =>
-        status?.LeaderUntil == Instant.Never
-            ? "+Inf"
-            : MetricsText.Number(status is not null && status.IsLeader(now) ? status.LeaderUntil - now : default);
+    public static string AuthorityLeft(NodeStatus? status, Instant now)
+    {
+        if (status?.LeaderUntil == Instant.Never)
+        {
+            return "+Inf";
+        }
+
+        return MetricsText.Number(
+            status is not null && status.IsLeader(now) ? status.LeaderUntil - now : TimeSpan.Zero
+        );
+    }
 
     private static void WriteSlots(MetricsText metrics, SqlReading.Answered? sql) =>
         metrics.Labelled(
             "haagent_slot_kept_bytes",
             "gauge",
-            "WAL that a replication slot keeps for its reader.",
+            "Bytes of WAL retained by a replication slot.",
             "slot",
             (sql?.Slots ?? [])
                 .Where(slot => slot.Restart.IsKnown)
                 .Select(slot =>
                     (slot.Name, Number((long)(sql!.Position.Value - Math.Min(slot.Restart.Value, sql.Position.Value))))
                 )
-        ); // there are slots
+        ); // The lambda runs only if there is a reading.
 
     private static void WriteInvalidSettings(MetricsText metrics, NodeStatus? status) =>
         metrics.Gauge(
@@ -140,7 +145,7 @@ internal static class OwnMetrics
 
     private static void WriteLoop(MetricsText metrics, LoopFigures figures)
     {
-        metrics.Histogram("haagent_loop_seconds", "How long the HA loop was awake each time.", figures.Cycles);
+        metrics.Histogram("haagent_loop_seconds", "Duration of HA cycles.", figures.Cycles);
         metrics.Counter(
             "haagent_internal_errors_total",
             "Unexpected exceptions in the HA loop that were retried.",
@@ -149,14 +154,14 @@ internal static class OwnMetrics
         metrics.Labelled(
             "haagent_decisions_total",
             "counter",
-            "Turns of the HA loop by the reason of their decision.",
+            "Iterations of the HA loop by the reason for their decision.",
             "reason",
             figures.Decisions.Select(decision => (decision.Key.ToString(), Number(decision.Value)))
         );
         metrics.Labelled(
             "haagent_last_handover_milliseconds",
             "gauge",
-            "What this node did in the last change of leader that it had a part in, and how long each step took.",
+            "Duration of each phase on this node in the last leader change that it took part in.",
             "phase",
             figures.LastHandOver.Select(phase =>
                 (phase.Phase.ToString().ToLowerInvariant(), Number((long)phase.Took.TotalMilliseconds))

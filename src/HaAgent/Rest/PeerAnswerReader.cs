@@ -5,12 +5,14 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
-/// <summary>Reads the status document of another member as its answer in an election.</summary>
+/// <summary>
+/// Parses another member's response to <c>GET /patroni</c>, which reports its WAL position during an election.
+/// </summary>
 internal static class PeerAnswerReader
 {
     /// <remarks>
-    /// A body that is no status document counts like a timeout. <see cref="PeerSilence.NoPosition"/> would be taken as
-    /// evidence that the member's PostgreSQL is down.
+    /// A body that is not a JSON object is treated like a timeout. Returning <see cref="PeerSilence.NoPosition"/> would
+    /// count as evidence that the member's PostgreSQL is down.
     /// </remarks>
     public static PeerAnswer Read(ReadOnlyMemory<byte> body)
     {
@@ -28,7 +30,7 @@ internal static class PeerAnswerReader
     {
         var role = Text(root, "role");
         var inRecovery = !position.TryGetProperty("location", out _) && role is not ("primary" or "master");
-        return new(
+        return new PeerAnswer.Answered(
             inRecovery,
             inRecovery
                 ? Lsn.Max(Location(position, "received_location"), Location(position, "replayed_location"))
@@ -62,16 +64,16 @@ internal static class PeerAnswerReader
             : null;
     }
 
-    private static JsonElement? Position(JsonElement root) =>
-        root.TryGetProperty("xlog", out var xlog) && xlog.ValueKind == JsonValueKind.Object ? xlog
-        : root.TryGetProperty("wal", out var wal) && wal.ValueKind == JsonValueKind.Object ? wal
-        : null;
+    private static JsonElement? Position(JsonElement root) => FindObject(root, "xlog") ?? FindObject(root, "wal");
+
+    private static JsonElement? FindObject(JsonElement parent, string name) =>
+        parent.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object ? value : null;
 
     private static Lsn Location(JsonElement position, string name) =>
         position.TryGetProperty(name, out var value)
         && value.ValueKind == JsonValueKind.Number
         && value.TryGetInt64(out var lsn)
-            ? new((ulong)Math.Max(lsn, 0))
+            ? new Lsn((ulong)Math.Max(lsn, 0))
             : Lsn.Unknown;
 
     private static string Text(JsonElement root, string name) =>

@@ -10,16 +10,23 @@ using HaAgent.Rest.Tls;
 
 namespace HaAgent.Rest;
 
-/// <summary>The other members, asked over HTTP, all at once.</summary>
+/// <summary>Queries the REST APIs of the other members in parallel.</summary>
 /// <remarks>
-/// A missing answer proves nothing (S6). Only a refused connection proves that no agent listens there. A member with which an encrypted
-/// connection fails is alive.
+/// A missing response proves nothing (invariant S6 in docs/invariants.md). Only a refused connection proves that no
+/// agent is listening, and a TLS failure proves that the member is alive.
+/// <para>
+/// The HA loop calls this class on the event loop thread. <c>ConfigureAwait(false)</c> here, in
+/// <see cref="MemberClient"/> and in <see cref="MemberStream"/> keeps the I/O and parsing off that thread.
+/// </para>
 /// </remarks>
 internal sealed class PeersOverHttp : IPeers, IDisposable
 {
     private static readonly TimeSpan WarmUpPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>Certificates can expire at any time. This is longer than a connection is kept, so that each check makes a new handshake.</summary>
+    /// <summary>
+    /// A certificate can expire at any time. The interval exceeds the connection lifetime, so that every check performs
+    /// a new handshake.
+    /// </summary>
     private static readonly TimeSpan BetweenLooks = MemberClient.ConnectionLifetime + TimeSpan.FromSeconds(5);
 
     private readonly TimeProvider _clock;
@@ -27,40 +34,43 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
     private readonly MemberClient _client;
     private readonly CancellationTokenSource _stop = new();
 
-    /// <summary>Members that cannot be asked, and what was logged about them.</summary>
+    /// <summary>The last TLS error that was logged for each member.</summary>
     private readonly ConcurrentDictionary<NodeName, string> _faults = new();
     private ImmutableArray<PeerAddress> _lookedAt = [];
     private long _lookAgainAt;
 
     /// <param name="settings">See <see cref="Use"/>.</param>
-    /// <param name="connectTimeout">The HTTP client measures it by the system's clock; null: <see cref="MemberClient.UsualConnectTimeout"/>.</param>
+    /// <param name="connectTimeout">
+    /// Measured on the system clock, not on <paramref name="clock"/>; null uses
+    /// <see cref="MemberClient.UsualConnectTimeout"/>.
+    /// </param>
     public PeersOverHttp(TimeProvider clock, ILoggerFactory logs, CtlOptions settings, TimeSpan? connectTimeout = null)
     {
         _clock = clock;
         _logger = logs.CreateLogger("HaAgent.Peers");
-        _client = new(settings, connectTimeout ?? MemberClient.UsualConnectTimeout, _logger);
+        _client = new MemberClient(settings, connectTimeout ?? MemberClient.UsualConnectTimeout, _logger);
     }
 
-    /// <summary>What the next request shows to the other members: user and password, and a certificate.</summary>
+    /// <summary>Sets the credentials and certificates for later requests.</summary>
     public void Use(CtlOptions settings)
     {
         _client.Use(settings);
-        _faults.Clear(); // problems that remain are logged again
+        _faults.Clear(); // Errors that persist are logged again.
         Volatile.Write(ref _lookAgainAt, 0);
     }
 
     /// <summary>
-    /// Checks whether members with TLS can be asked, while nothing depends on it: after a start and a reload, when a member changes its address,
-    /// and every few minutes. In an election it is too late to replace a certificate.
+    /// Checks the TLS connections to the other members in advance, because during an election it is too late to replace
+    /// a certificate. The check runs after a start or a reload, when a member's address changes, and every few minutes.
     /// </summary>
-    /// <remarks>The loop's thread calls it after each cycle. It waits for nothing.</remarks>
+    /// <remarks>Called on the event loop thread after each cycle. Does not block.</remarks>
     public void LookAfter(ClusterState cluster, NodeName self)
     {
         ImmutableArray<PeerAddress> secured =
         [
             .. from member in cluster.Members
             where member.Name != self && member.ApiUrl?.StartsWith("https:", StringComparison.OrdinalIgnoreCase) == true
-            select new PeerAddress(member.Name, member.ApiUrl!), // filtered one line above
+            select new PeerAddress(member.Name, member.ApiUrl!), // Not null because of the filter.
         ];
         var now = Instant.Now(_clock);
         if (now.Ticks < Volatile.Read(ref _lookAgainAt) && secured.SequenceEqual(_lookedAt))
@@ -80,19 +90,19 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         }
     }
 
-    /// <summary>Finds out what listens at this address. Network errors are not thrown.</summary>
-    /// <param name="api">Any path below it is answered with the status document, without a wait for PostgreSQL.</param>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <summary>Finds out which process listens at an address. Network errors are not thrown.</summary>
+    /// <param name="api">
+    /// The API URL. The probe requests <c>/</c>, which returns the status document without querying PostgreSQL.
+    /// </param>
+    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was canceled.</exception>
     public async Task<ApiAnswer> IdentifyAsync(Uri api, TimeSpan patience, CancellationToken stop)
     {
         using var deadline = new CancellationTokenSource(patience, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
         try
         {
-            using var response = await _client
-                .SendAsync(HttpMethod.Get, new Uri(api, "/"), either.Token)
-                .ConfigureAwait(false);
-            var body = await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
+            using var response = await _client.SendAsync(HttpMethod.Get, new Uri(api, "/"), either.Token);
+            var body = await response.Content.ReadAsByteArrayAsync(either.Token);
             return StatusDocument.Identify(body);
         }
         catch (HttpRequestException e)
@@ -102,12 +112,9 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         }
         catch (Exception e) when (TlsFault.In(e) is not null)
         {
-            return ApiAnswer.Unidentified; // one side does not accept the other's certificate, but a server answers
+            return ApiAnswer.Unidentified; // The TLS handshake failed, but a server is listening.
         }
-        catch (Exception e)
-            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException
-                && !stop.IsCancellationRequested
-            )
+        catch (Exception e) when (IsRequestFailure(e) && !stop.IsCancellationRequested)
         {
             return ApiAnswer.None;
         }
@@ -135,7 +142,9 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
     {
         using var deadline = new CancellationTokenSource(timeout, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
-        var readings = await Task.WhenAll(peers.Select(peer => AskConsentAsync(peer, question, either.Token)))
+        var readings = await Task.WhenAll(
+                peers.Select(peer => RequestAcknowledgementAsync(peer, question, either.Token))
+            )
             .ConfigureAwait(false);
         stop.ThrowIfCancellationRequested();
         return [.. readings];
@@ -145,7 +154,7 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
     {
         foreach (var peer in peers)
         {
-            // The task handles its result itself. A member that cannot be reached now is no error here.
+            // The task handles its own errors.
             _ = OpenAsync(peer);
         }
     }
@@ -157,11 +166,18 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         _stop.Dispose();
     }
 
-    private async Task<ConsentReading> AskConsentAsync(PeerAddress peer, string question, CancellationToken either)
+    private static bool IsRequestFailure(Exception e) =>
+        e is HttpRequestException or SocketException or IOException or OperationCanceledException;
+
+    private async Task<ConsentReading> RequestAcknowledgementAsync(
+        PeerAddress peer,
+        string question,
+        CancellationToken either
+    )
     {
         if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
         {
-            return new(peer.Name, PromisedFor: null, $"its address cannot be used: {peer.ApiUrl}");
+            return new ConsentReading(peer.Name, PromisedFor: null, $"its address cannot be used: {peer.ApiUrl}");
         }
 
         try
@@ -171,13 +187,16 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
                 .ConfigureAwait(false);
             var text = Encoding.UTF8.GetString(
                 await response.Content.ReadAsByteArrayAsync(either).ConfigureAwait(false)
-            ); // whatever character set a proxy claims
+            ); // Ignore the charset header, which a proxy may have changed.
             return ConsentAnswerReader.Read(peer.Name, response, text);
         }
-        catch (Exception e)
-            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
+        catch (Exception e) when (IsRequestFailure(e))
         {
-            return new(peer.Name, PromisedFor: null, e is OperationCanceledException ? "no answer in time" : e.Message);
+            return new ConsentReading(
+                peer.Name,
+                PromisedFor: null,
+                e is OperationCanceledException ? "no answer in time" : e.Message
+            );
         }
     }
 
@@ -187,11 +206,11 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
         if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
         {
             PeersLog.UnusableUrl(_logger, peer.Name.Value, peer.ApiUrl);
-            return new(peer.Name, askedAt, new PeerAnswer.Unreachable(PeerSilence.TimedOut));
+            return new PeerReading(peer.Name, askedAt, new PeerAnswer.Unreachable(PeerSilence.TimedOut));
         }
 
         var answer = await FetchAsync(peer, url, either).ConfigureAwait(false);
-        return new(peer.Name, askedAt, answer);
+        return new PeerReading(peer.Name, askedAt, answer);
     }
 
     private async Task<PeerAnswer> FetchAsync(PeerAddress peer, Uri url, CancellationToken either)
@@ -213,11 +232,10 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
             Failed(peer, e);
             return new PeerAnswer.Unreachable(PeerSilence.TlsFailed);
         }
-        catch (Exception e)
-            when (e is HttpRequestException or SocketException or IOException or OperationCanceledException)
+        catch (Exception e) when (IsRequestFailure(e))
         {
-            // A plain socket exception: the connection was reset before the client could ask for its address.
-            // The deadline of all requests has passed, a reset, no route, or a name without an address: nothing is known.
+            // A timeout, a reset, a missing route or a failed DNS lookup says nothing about the member. An unwrapped
+            // SocketException occurs if the connection is reset before HttpClient reads the remote address.
             PeersLog.NoAnswer(_logger, peer.Name.Value, e.Message);
             return new PeerAnswer.Unreachable(PeerSilence.TimedOut);
         }
@@ -239,14 +257,7 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
                 .ConfigureAwait(false);
             Answered(peer);
         }
-        catch (Exception e)
-            when (e
-                    is HttpRequestException
-                        or SocketException
-                        or IOException
-                        or OperationCanceledException
-                        or ObjectDisposedException
-            )
+        catch (Exception e) when (IsRequestFailure(e) || e is ObjectDisposedException)
         {
             Failed(peer, e);
         }
@@ -261,7 +272,8 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
     }
 
     /// <summary>
-    /// A TLS problem does not go away by itself, and costs commits if it is found only in an election. So it is logged once, as an error.
+    /// Logs a failed request. A TLS failure is logged once as an error, because it does not resolve itself and can lose
+    /// commits if it is discovered only during an election.
     /// </summary>
     private void Failed(PeerAddress peer, Exception e)
     {
@@ -277,7 +289,7 @@ internal sealed class PeersOverHttp : IPeers, IDisposable
     }
 }
 
-/// <summary>What is logged about peers.</summary>
+/// <summary>Log messages about requests to other members.</summary>
 internal static partial class PeersLog
 {
     [LoggerMessage(
@@ -287,24 +299,27 @@ internal static partial class PeersLog
     )]
     public static partial void UnusableUrl(ILogger logger, string peer, string url);
 
-    [LoggerMessage(EventId = 5111, Level = LogLevel.Debug, Message = "Member {Peer} gave no answer: {Detail}")]
+    [LoggerMessage(EventId = 5111, Level = LogLevel.Debug, Message = "Request to member {Peer} failed: {Detail}")]
     public static partial void NoAnswer(ILogger logger, string peer, string detail);
 
     [LoggerMessage(
         EventId = 5250,
         Level = LogLevel.Error,
-        Message = "Member {Peer} is alive, but cannot be asked how far it is, for TLS between the two fails: {Detail}. Mend it before the "
-            + "leader fails: then an election waits for {Peer} up to ttl, and may choose a replica that lacks commits after that"
+        Message = "Member {Peer} is alive, but its WAL position cannot be queried because TLS fails: {Detail}. Fix this before the leader fails: an election would wait up to ttl for {Peer}, and may then promote a replica that lacks commits"
     )]
     public static partial void CannotBeAsked(ILogger logger, string peer, string detail);
 
-    [LoggerMessage(EventId = 5251, Level = LogLevel.Information, Message = "Member {Peer} can be asked over TLS again")]
+    [LoggerMessage(
+        EventId = 5251,
+        Level = LogLevel.Information,
+        Message = "TLS connections to member {Peer} work again"
+    )]
     public static partial void CanBeAskedAgain(ILogger logger, string peer);
 
     [LoggerMessage(
         EventId = 5210,
         Level = LogLevel.Error,
-        Message = "The other members are shown no other certificate than before: {Problem}"
+        Message = "The certificates for requests to other members were not reloaded: {Problem}"
     )]
     public static partial void CertificateKept(ILogger logger, string problem);
 

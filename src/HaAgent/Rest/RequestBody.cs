@@ -4,14 +4,16 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>The JSON object that a request carries (rest-api 1.1).</summary>
+/// <summary>Reads the JSON object in the body of a request. See "Invalid request bodies" in docs/rest-api.md.</summary>
 internal static class RequestBody
 {
-    /// <summary>A parsed value takes hundreds of bytes, and the HA loop parses a stored configuration too.</summary>
+    /// <summary>
+    /// Limits memory use. A parsed value takes hundreds of bytes, and the HA loop also parses the stored configuration.
+    /// </summary>
     private const int MaxValues = 10_000;
 
-    /// <summary>An object that holds something.</summary>
-    /// <returns>The object, or the refusal.</returns>
+    /// <summary>Reads a required body, which must be a non-empty object.</summary>
+    /// <returns>Either the object or the error response.</returns>
     public static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadAsync(RestRequest request)
     {
         if (request.ContentLength is not { } length)
@@ -19,23 +21,21 @@ internal static class RequestBody
             return (null, HttpReply.ErrorPage(411));
         }
 
-        var (body, refusal) = await ReadObjectAsync(request, length).ConfigureAwait(false);
+        var (body, refusal) = await ReadObjectAsync(request, length);
         return body?.GetPropertyCount() == 0 ? (null, HttpReply.ErrorPage(400)) : (body, refusal);
     }
 
-    /// <summary>Where none need be: nothing, or an object.</summary>
-    /// <returns>Both null: there is none.</returns>
+    /// <summary>Reads an optional body, which must be an object if it is present.</summary>
+    /// <returns>The object or the error response; both are null if there is no body.</returns>
     public static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadOptionalAsync(RestRequest request) =>
-        request.ContentLength is { } length and not 0
-            ? await ReadObjectAsync(request, length).ConfigureAwait(false)
-            : (null, null);
+        request.ContentLength is { } length and not 0 ? await ReadObjectAsync(request, length) : (null, null);
 
     private static async ValueTask<(JsonElement? Body, HttpReply? Refusal)> ReadObjectAsync(
         RestRequest request,
         long length
     )
     {
-        if (await request.ReadBodyAsync().ConfigureAwait(false) is not { } bytes)
+        if (await request.ReadBodyAsync() is not { } bytes)
         {
             return (null, HttpReply.ErrorPage(length > RestRequest.MaxBody ? 413 : 400));
         }
@@ -55,7 +55,9 @@ internal static class RequestBody
             : (null, ErrorPages.BadBody("the text is not a JSON object"));
     }
 
-    /// <summary>An upper bound that needs no parsing: each value follows one of these characters.</summary>
+    /// <summary>
+    /// Estimates the number of values without parsing: every nested value follows one of these characters.
+    /// </summary>
     private static int EstimateValues(ReadOnlySpan<byte> json) =>
         json.Count((byte)',') + json.Count((byte)'[') + json.Count((byte)'{');
 }

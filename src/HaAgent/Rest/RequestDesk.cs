@@ -3,17 +3,21 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>Gives an operator's request to the loop, and waits for the result.</summary>
-/// <remarks>A client that disconnects ends only its own waiting.</remarks>
+/// <summary>Passes operator requests to the HA loop, and waits for their results.</summary>
+/// <remarks>A request is not canceled when its client disconnects.</remarks>
 internal sealed class RequestDesk(Mailbox mailbox, TimeProvider clock)
 {
-    /// <summary>How long the loop may take to look at a request.</summary>
+    /// <summary>How long the HA loop may take to accept or refuse a request.</summary>
     private static readonly TimeSpan LoopPatience = TimeSpan.FromSeconds(5);
 
-    /// <returns>False when too many wait.</returns>
+    /// <summary>Queues a request without waiting for the result.</summary>
+    /// <returns>False if the queue is full.</returns>
     public bool Leave(OperatorRequest request) => mailbox.Post(request) is not null;
 
-    /// <param name="patience">How long to wait for the end of what was admitted, and what to say then; null: as long as it takes.</param>
+    /// <summary>Queues a request and returns its result as an HTTP response.</summary>
+    /// <param name="patience">
+    /// How long to wait for an accepted request to finish, and the message if it does not; null waits indefinitely.
+    /// </param>
     public async ValueTask<HttpReply> AwaitEndAsync(
         OperatorRequest request,
         (TimeSpan Limit, string Text)? patience,
@@ -25,8 +29,9 @@ internal sealed class RequestDesk(Mailbox mailbox, TimeProvider clock)
             return TooMany();
         }
 
-        // Withdraw it. Otherwise it could be carried out after the next request, and a new copy would be removed again.
-        if (await WithinAsync(ticket.Judged, LoopPatience, stop).ConfigureAwait(false) is null && ticket.Withdraw())
+        // Withdraw a request that timed out. Otherwise it could run after the client's retry, and a repeated
+        // reinitialize would delete the new base backup.
+        if (await WithinAsync(ticket.Judged, LoopPatience, stop) is null && ticket.Withdraw())
         {
             return HttpReply.Text(
                 503,
@@ -34,29 +39,28 @@ internal sealed class RequestDesk(Mailbox mailbox, TimeProvider clock)
             );
         }
 
-        if (await ticket.Judged.ConfigureAwait(false) is TicketState.Refused refused)
+        if (await ticket.Judged is TicketState.Refused refused)
         {
             return HttpReply.Text(refused.Code, refused.Text);
         }
 
-        return await WithinAsync(ticket.Finished, patience?.Limit ?? Timeout.InfiniteTimeSpan, stop)
-            .ConfigureAwait(false) switch
+        return await WithinAsync(ticket.Finished, patience?.Limit ?? Timeout.InfiniteTimeSpan, stop) switch
         {
             TicketState.Finished finished => HttpReply.Text(finished.Code, finished.Text),
             TicketState.Refused late => HttpReply.Text(late.Code, late.Text),
-            _ => HttpReply.Text(503, patience!.Value.Text), // only what has a limit ends so
+            _ => HttpReply.Text(503, patience!.Value.Text), // Only a wait with a timeout gets here.
         };
     }
 
     public static HttpReply TooMany() =>
-        HttpReply.Text(503, "Too many requests wait for the HA loop; try again when they are answered");
+        HttpReply.Text(503, "Too many requests are waiting for the HA loop; try again later");
 
-    /// <returns>Null when the time is up.</returns>
+    /// <returns>Null on timeout.</returns>
     private async Task<TicketState?> WithinAsync(Task<TicketState> state, TimeSpan patience, CancellationToken stop)
     {
         try
         {
-            return await state.WaitAsync(patience, clock, stop).ConfigureAwait(false);
+            return await state.WaitAsync(patience, clock, stop);
         }
         catch (TimeoutException)
         {

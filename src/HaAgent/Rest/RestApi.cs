@@ -10,39 +10,46 @@ using HaAgent.Runtime;
 
 namespace HaAgent.Rest;
 
-/// <summary>What the REST API answers from.</summary>
-/// <param name="LogQueueLength">Log records waiting to be written.</param>
-/// <param name="LogRecordsLost">Log records dropped since the start.</param>
-internal sealed record RestInputs(
-    NodeName Name,
-    string Scope,
-    StatusBoard Board,
-    IDcs Dcs,
-    IPostgresServer Postgres,
-    Mailbox Mailbox,
-    TimeProvider Clock,
-    ILoggerFactory Logs,
-    Func<int> LogQueueLength,
-    Func<long> LogRecordsLost
-)
+/// <summary>The components and data sources that the REST API uses.</summary>
+internal sealed record RestInputs
 {
-    /// <summary>How long the store took to answer single requests since the start.</summary>
+    public required NodeName Name { get; init; }
+    public required string Scope { get; init; }
+    public required StatusBoard Board { get; init; }
+    public required IDcs Dcs { get; init; }
+    public required IPostgresServer Postgres { get; init; }
+    public required Mailbox Mailbox { get; init; }
+    public required TimeProvider Clock { get; init; }
+    public required ILoggerFactory Logs { get; init; }
+
+    /// <summary>Returns the number of log records waiting to be written.</summary>
+    public required Func<int> LogQueueLength { get; init; }
+
+    /// <summary>Returns the number of log records lost since the agent started.</summary>
+    public required Func<long> LogRecordsLost { get; init; }
+
+    /// <summary>Returns the latency of individual DCS requests since the agent started.</summary>
     public Func<DelayHistogram> StoreRoundTrips { get; init; } = static () => DelayHistogram.Empty;
 
     /// <summary>Returns the local server's parameter catalog, or null.</summary>
     public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
 
-    /// <summary>How long a client may keep the server waiting. More than a second, as Kestrel looks once a second.</summary>
+    /// <summary>
+    /// How long a client may keep the server waiting. Must exceed one second, because Kestrel checks timeouts once per
+    /// second.
+    /// </summary>
     public TimeSpan ClientTimeout { get; init; } = HttpListener.DefaultClientTimeout;
 
-    /// <summary>How many files the process may open. Clients get half of them at most.</summary>
+    /// <inheritdoc cref="ConnectionParts.OpenFileLimit"/>
     public int OpenFileLimit { get; init; } = ProcessResources.OpenFileLimit();
 
-    /// <summary>Called on the thread pool some seconds after a high load has ended.</summary>
+    /// <inheritdoc cref="ConnectionParts.ReleaseMemory"/>
     public Action ReleaseMemory { get; init; } = static () => { };
 }
 
-/// <summary>The REST API of the agent: listening, and taking changed settings while it does.</summary>
+/// <summary>
+/// The running REST API. Connects the endpoints to a listener, and applies changed settings without a restart.
+/// </summary>
 internal sealed class RestApi : IAsyncDisposable
 {
     private readonly RestInputs _inputs;
@@ -62,41 +69,46 @@ internal sealed class RestApi : IAsyncDisposable
         _inputs = inputs;
         _options = options;
         _logger = new ThrottledLogger(inputs.Logs.CreateLogger("HaAgent.Rest"), inputs.Clock);
-        _tls = new(inputs.Clock, _logger);
-        _writer = new(inputs.Clock, ServerHeader(options), options.HttpExtraHeaders);
-        _secureWriter = new(inputs.Clock, ServerHeader(options), options.HttpsExtraHeaders);
-        var stop = _stop.Token; // a question that waits for its turn may outlive the source of the token
+        _tls = new TlsDoor(inputs.Clock, _logger);
+        _writer = new ReplyWriter(inputs.Clock, ServerHeader(options), options.HttpExtraHeaders);
+        _secureWriter = new ReplyWriter(inputs.Clock, ServerHeader(options), options.HttpsExtraHeaders);
+        var stop = _stop.Token; // Read the token now, because a queued query may outlive the token source.
         var answers = new StatusAnswers(inputs.Board, inputs.Clock, inputs.LogQueueLength, inputs.LogRecordsLost);
         var store = new SharedQuestion<ClusterState>(ReadStoreAsync, () => answers.RetryTimeout, inputs.Clock, stop);
         var status = new StatusEndpoints(
-            inputs.Name,
-            inputs.Scope,
+            new ScopedMemberName(inputs.Scope, inputs.Name),
             answers,
             inputs.Dcs,
-            new(answers, inputs.Postgres, inputs.Clock, stop),
+            new FreshStatus(answers, inputs.Postgres, inputs.Clock, stop),
             store,
             () =>
-                new(inputs.LogQueueLength(), inputs.LogRecordsLost(), inputs.StoreRoundTrips(), _tls.Current?.NotAfter)
+                new ProcessFigures(
+                    inputs.LogQueueLength(),
+                    inputs.LogRecordsLost(),
+                    inputs.StoreRoundTrips(),
+                    _tls.Current?.NotAfter
+                )
         );
-        var config = new ConfigEndpoints(inputs.Dcs, inputs.Clock, status, new(inputs.Catalog));
+        var config = new ConfigEndpoints(inputs.Dcs, inputs.Clock, status, new ConfigValidator(inputs.Catalog));
         var desk = new RequestDesk(inputs.Mailbox, inputs.Clock);
         var operators = new OperatorEndpoints(desk, inputs.Dcs, answers, status, inputs.Clock, _logger);
         var failsafe = new FailsafeEndpoint(inputs.Mailbox, answers, inputs.Dcs, inputs.Clock);
-        _router = new(status, config, operators, new(desk, answers, inputs.Clock), failsafe, _logger);
+        var restarts = new RestartEndpoints(desk, answers, inputs.Clock);
+        _router = new RestRouter(status, config, operators, restarts, failsafe, _logger);
 
         async Task<ClusterState?> ReadStoreAsync()
         {
-            var reading = await inputs
-                .Dcs.ReadFreshAsync(answers.Now + answers.RetryTimeout, stop)
-                .ConfigureAwait(false);
+            var reading = await inputs.Dcs.ReadFreshAsync(answers.Now + answers.RetryTimeout, stop);
             return (reading as DcsReading.Answered)?.Cluster;
         }
     }
 
-    /// <summary>Where it listens.</summary>
+    /// <summary>The addresses on which the API listens.</summary>
     public IReadOnlyList<Uri> Addresses => _listener?.Addresses ?? [];
 
-    /// <summary>The address for the other members. It follows the settings that are really in force.</summary>
+    /// <summary>
+    /// The URL to publish to the other members. It reflects only the settings that were applied successfully.
+    /// </summary>
     public string ApiUrl => _options.ApiUrl;
 
     public int ConnectionCount => _listener?.ConnectionCount ?? 0;
@@ -104,8 +116,9 @@ internal sealed class RestApi : IAsyncDisposable
     /// <summary>Whether the API could not yet move to a changed <c>restapi.listen</c>.</summary>
     public bool HasPendingMove => _pendingMove is not null;
 
+    /// <summary>Starts listening.</summary>
     /// <exception cref="ConfigurationException">
-    /// <c>restapi.listen</c> cannot be listened on, or a certificate's file cannot be used.
+    /// The API cannot listen on <c>restapi.listen</c>, or a certificate file is unusable.
     /// </exception>
     public static async Task<RestApi> StartAsync(RestInputs inputs, RestApiOptions options, CancellationToken stop)
     {
@@ -113,27 +126,29 @@ internal sealed class RestApi : IAsyncDisposable
         try
         {
             api._tls.Use(options.Tls);
-            api.Use(await AccessRules.LoadAsync(options, inputs.Clock, api._logger, stop).ConfigureAwait(false));
-            api._listener = await api.ListenAsync(options, stop).ConfigureAwait(false);
+            api.Use(await AccessRules.LoadAsync(options, inputs.Clock, api._logger, stop));
+            api._listener = await api.ListenAsync(options, stop);
             return api;
         }
         catch (ConfigurationException)
         {
-            await api.DisposeAsync().ConfigureAwait(false);
+            await api.DisposeAsync();
             throw;
         }
     }
 
     /// <summary>
-    /// Applies changed settings and certificate files. A changed <c>listen</c> moves the listener; when that fails it stays where it is.
+    /// Applies changed settings and certificate files. A changed <c>restapi.listen</c> moves the listener; if that
+    /// fails, the old listener stays.
     /// </summary>
     /// <remarks>
-    /// Changed TLS settings and access rules are applied together. An operator who replaces the password by certificates must never be without both.
+    /// TLS settings and access rules are applied together or not at all. When an operator replaces the password with
+    /// client certificates, the API must never be left without either.
     /// </remarks>
     public async Task ApplyAsync(RestApiOptions options, CancellationToken stop)
     {
-        // Resolve names first: no time may pass between dropping client certificates and requiring a password.
-        var access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop).ConfigureAwait(false);
+        // Resolve names first, so that there is no gap between dropping client certificates and requiring a password.
+        var access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop);
         var inForce = TlsInForce(options.Tls);
         if (inForce != options.Tls)
         {
@@ -143,11 +158,11 @@ internal sealed class RestApi : IAsyncDisposable
                 Authentication = _options.Authentication,
                 Allowlist = _options.Allowlist,
                 AllowlistIncludeMembers = _options.AllowlistIncludeMembers,
-                ListenHost = _options.ListenHost, // the new address may be safe only with the new TLS settings
+                ListenHost = _options.ListenHost, // The new address may be safe only with the new TLS settings.
                 ListenPort = _options.ListenPort,
                 ConnectAddress = _options.ConnectAddress,
             };
-            access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop).ConfigureAwait(false);
+            access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop);
         }
 
         Use(access);
@@ -163,7 +178,7 @@ internal sealed class RestApi : IAsyncDisposable
                 ConnectAddress = _options.ConnectAddress,
             };
         _pendingMove = moves ? options : null;
-        await TryMoveAsync(stop).ConfigureAwait(false);
+        await TryMoveAsync(stop);
     }
 
     /// <summary>Moves the listener to a changed <c>restapi.listen</c>, if any. A failure is logged.</summary>
@@ -176,10 +191,10 @@ internal sealed class RestApi : IAsyncDisposable
 
         try
         {
-            _listener = await ListenAsync(options, stop).ConfigureAwait(false);
+            _listener = await ListenAsync(options, stop);
             _options = options;
             _pendingMove = null;
-            await old.DisposeAsync().ConfigureAwait(false);
+            await old.DisposeAsync();
         }
         catch (ConfigurationException e)
         {
@@ -189,10 +204,10 @@ internal sealed class RestApi : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
+        await _stop.CancelAsync();
         if (_listener is not null)
         {
-            await _listener.DisposeAsync().ConfigureAwait(false);
+            await _listener.DisposeAsync();
         }
 
         _stop.Dispose();

@@ -1,6 +1,6 @@
 namespace HaAgent.Rest;
 
-/// <summary>What the REST API logs. Ids 5000 to 5999.</summary>
+/// <summary>Log messages of the REST API. Event ids 5000 to 5999.</summary>
 internal static partial class RestLog
 {
     [LoggerMessage(
@@ -42,7 +42,9 @@ internal static partial class RestLog
         string text
     );
 
-    /// <summary>Has its own id, so that refusals cannot use up the rate limit of <see cref="Action"/>.</summary>
+    /// <summary>
+    /// Has its own event id, so that denied requests cannot exhaust the rate limit of <see cref="Action"/>.
+    /// </summary>
     [LoggerMessage(
         EventId = 5454,
         Level = LogLevel.Information,
@@ -57,7 +59,11 @@ internal static partial class RestLog
         string text
     );
 
-    [LoggerMessage(EventId = 5040, Level = LogLevel.Error, Message = "The REST API stays where it listens: {Reason}")]
+    [LoggerMessage(
+        EventId = 5040,
+        Level = LogLevel.Error,
+        Message = "The REST API keeps listening on its previous address: {Reason}"
+    )]
     public static partial void CouldNotMove(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 5041, Level = LogLevel.Information, Message = "The REST API listens on {Addresses}")]

@@ -3,7 +3,8 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// Method and first path segment select the handler; what selects none is a health check, or not supported.
+/// Routes a request by its method and first path segment. A GET for an unknown path is a health check, and an unknown
+/// action returns 501.
 /// </summary>
 internal sealed class RestRouter(
     StatusEndpoints status,
@@ -14,20 +15,18 @@ internal sealed class RestRouter(
     ILogger logger
 )
 {
-    /// <summary>A reply may repeat a large request body.</summary>
+    /// <summary>Limits the logged part of a response, which may echo a large request body.</summary>
     private const int MaxLoggedBytes = 2000;
 
     private volatile AccessRules? _access;
 
-    /// <summary>
-    /// The rules in force; swapped as a whole on reload. Nothing unsafe is answered before there are some.
-    /// </summary>
+    /// <summary>Replaces the access rules. State-changing requests are rejected until the first call.</summary>
     public void Use(AccessRules access) => _access = access;
 
     public ValueTask<HttpReply> AnswerAsync(RestRequest request) =>
         request.Method switch
         {
-            "HEAD" or "OPTIONS" => new(HttpReply.Status(status.Check(request.Target))),
+            "HEAD" or "OPTIONS" => ValueTask.FromResult(HttpReply.Status(status.Check(request.Target))),
             "GET" => GetAsync(request, request.Target),
             _ => UnsafeAsync(request),
         };
@@ -35,15 +34,15 @@ internal sealed class RestRouter(
     private ValueTask<HttpReply> GetAsync(RestRequest request, RequestTarget target) =>
         target.FirstSegment switch
         {
-            "liveness" => new(status.Liveness()),
-            "readiness" => new(status.Readiness(target)),
+            "liveness" => ValueTask.FromResult(status.Liveness()),
+            "readiness" => ValueTask.FromResult(status.Readiness(target)),
             "patroni" => status.AnswerAsync(),
             "cluster" => status.ClusterAsync(),
             "history" => status.HistoryAsync(),
             "config" when _access is { } access => status.ConfigAsync(access.ConfigAccessOf(request)),
-            "metrics" => new(status.Metrics()),
-            "failsafe" => new(status.Failsafe()),
-            _ => new(status.CheckWithDocument(target)),
+            "metrics" => ValueTask.FromResult(status.Metrics()),
+            "failsafe" => ValueTask.FromResult(status.Failsafe()),
+            _ => ValueTask.FromResult(status.CheckWithDocument(target)),
         };
 
     private async ValueTask<HttpReply> UnsafeAsync(RestRequest request)
@@ -63,11 +62,14 @@ internal sealed class RestRouter(
             return HttpReply.Unsupported(method);
         }
 
-        // POST /failsafe must work while the store, and with it the list of members, is away.
-        var refusal = await access
-            .RefusalAsync(request, status.LastKnown(), askMembers: endpoint != "failsafe", request.Stop)
-            .ConfigureAwait(false);
-        var reply = refusal ?? await ActAsync(request, access, method, endpoint).ConfigureAwait(false);
+        // POST /failsafe must work while the DCS, and therefore the member list, is unavailable.
+        var refusal = await access.RefusalAsync(
+            request,
+            status.LastKnown(),
+            askMembers: endpoint != "failsafe",
+            request.Stop
+        );
+        var reply = refusal ?? await ActAsync(request, access, method, endpoint);
         var isSentence = reply is { Shape: ReplyShape.Full, ContentType: not "application/json" };
         var logged = reply.Body[..Math.Min(reply.Body.Length, MaxLoggedBytes)];
         var text = isSentence ? System.Text.Encoding.UTF8.GetString(logged.Span).ReplaceLineEndings(" ") : "";
@@ -86,20 +88,20 @@ internal sealed class RestRouter(
     ) =>
         (method, endpoint) switch
         {
-            ("PATCH", _) => await PatchConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
-            ("PUT", _) => await PutConfigAsync(request, access.ConfigAccessOf(request)).ConfigureAwait(false),
-            ("DELETE", "switchover") => await operators.CancelSwitchoverAsync(request.Stop).ConfigureAwait(false),
-            ("DELETE", "restart") => await restarts.CancelAsync(request.Stop).ConfigureAwait(false),
-            (_, "restart") => await restarts.RestartAsync(request).ConfigureAwait(false),
-            (_, "reinitialize") => await restarts.ReinitializeAsync(request).ConfigureAwait(false),
-            (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false).ConfigureAwait(false),
-            (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true).ConfigureAwait(false),
-            (_, "check-promotion") => await operators.CheckPromotionAsync(request.Stop).ConfigureAwait(false),
-            (_, "check-config") => await CheckConfigAsync(request, access.ConfigAccessOf(request))
-                .ConfigureAwait(false),
+            ("PATCH", _) => await PatchConfigAsync(request, access.ConfigAccessOf(request)),
+            ("PUT", _) => await PutConfigAsync(request, access.ConfigAccessOf(request)),
+            ("DELETE", "switchover") => await operators.CancelSwitchoverAsync(request.Stop),
+            ("DELETE", "restart") => await restarts.CancelAsync(request.Stop),
+            (_, "restart") => await restarts.RestartAsync(request),
+            (_, "reinitialize") => await restarts.ReinitializeAsync(request),
+            (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false),
+            (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true),
+            (_, "check-promotion") => await operators.CheckPromotionAsync(request.Stop),
+            (_, "check-config") => await CheckConfigAsync(request, access.ConfigAccessOf(request)),
             (_, "reload") => operators.Reload(),
-            (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"), // and nothing else, as everywhere but on Windows
-            (_, "failsafe") => await failsafe.AnswerAsync(request, access).ConfigureAwait(false),
+            // As in Patroni, this has no effect except on Windows.
+            (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"),
+            (_, "failsafe") => await failsafe.AnswerAsync(request, access),
             _ => HttpReply.Unsupported(method),
         };
 
@@ -117,12 +119,12 @@ internal sealed class RestRouter(
         Func<System.Text.Json.JsonElement, CancellationToken, ValueTask<HttpReply>> act
     )
     {
-        var (body, refusal) = await RequestBody.ReadAsync(request).ConfigureAwait(false);
+        var (body, refusal) = await RequestBody.ReadAsync(request);
         if (body is null)
         {
-            return refusal!; // the one or the other
+            return refusal!; // There is a refusal whenever there is no body.
         }
 
-        return await act(body.Value, request.Stop).ConfigureAwait(false);
+        return await act(body.Value, request.Stop);
     }
 }

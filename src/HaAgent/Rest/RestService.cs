@@ -4,9 +4,10 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// The REST API over the life of the agent. Beside a running server it may start later than the loop, and its settings may change before that.
+/// Manages the lifetime of the REST API. If PostgreSQL is already running, the API may start after the HA loop, and its
+/// settings may change before it starts.
 /// </summary>
-/// <param name="publish">Told by what address the other members reach it, whenever that may have changed.</param>
+/// <param name="publish">Called with the URL for the other members whenever that URL may have changed.</param>
 internal sealed class RestService(RestInputs inputs, RestApiOptions options, Action<string> publish) : IAsyncDisposable
 {
     private static readonly TimeSpan ListenAgainAfter = TimeSpan.FromSeconds(5);
@@ -22,14 +23,14 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
 
     public bool IsListening => _api is not null;
 
-    /// <summary>Does nothing if the API listens already.</summary>
-    /// <exception cref="ConfigurationException">It cannot listen, or a certificate's file cannot be used.</exception>
+    /// <summary>Starts the API unless it is already listening.</summary>
+    /// <exception cref="ConfigurationException">The API cannot listen, or a certificate file is unusable.</exception>
     public async Task StartAsync(CancellationToken stop)
     {
-        await _oneAtATime.WaitAsync(stop).ConfigureAwait(false);
+        await _oneAtATime.WaitAsync(stop);
         try
         {
-            _api ??= await RestApi.StartAsync(inputs, _options, stop).ConfigureAwait(false);
+            _api ??= await RestApi.StartAsync(inputs, _options, stop);
             publish(_api.ApiUrl);
         }
         finally
@@ -38,14 +39,16 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
         }
     }
 
-    /// <summary>Until it can: the server that it speaks for runs already.</summary>
+    /// <summary>
+    /// Retries until the API is listening. Used when PostgreSQL is already running, so the agent must not exit.
+    /// </summary>
     public async Task KeepStartingAsync(CancellationToken stop)
     {
         while (true)
         {
             try
             {
-                await StartAsync(stop).ConfigureAwait(false);
+                await StartAsync(stop);
                 return;
             }
             catch (ConfigurationException e)
@@ -53,14 +56,14 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
                 HostLog.RestNotStarted(_logger, e.Message);
             }
 
-            await Task.Delay(ListenAgainAfter, inputs.Clock, stop).ConfigureAwait(false);
+            await Task.Delay(ListenAgainAfter, inputs.Clock, stop);
         }
     }
 
-    /// <summary>After a reload. What does not listen yet will start with these settings.</summary>
+    /// <summary>Applies reloaded settings. If the API is not listening yet, it will start with them.</summary>
     public async Task ApplyAsync(RestApiOptions options, CancellationToken stop)
     {
-        await _oneAtATime.WaitAsync(stop).ConfigureAwait(false);
+        await _oneAtATime.WaitAsync(stop);
         try
         {
             foreach (var notice in options.Notices.Except(_options.Notices))
@@ -71,7 +74,7 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
             _options = options;
             if (_api is { } api)
             {
-                await api.ApplyAsync(options, stop).ConfigureAwait(false);
+                await api.ApplyAsync(options, stop);
                 publish(api.ApiUrl);
                 if (api.HasPendingMove)
                 {
@@ -89,10 +92,10 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
     {
         await _disposing.CancelAsync();
         await (_moving ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _oneAtATime.WaitAsync().ConfigureAwait(false);
+        await _oneAtATime.WaitAsync();
         if (_api is { } api)
         {
-            await api.DisposeAsync().ConfigureAwait(false);
+            await api.DisposeAsync();
         }
 
         _oneAtATime.Dispose();
@@ -104,7 +107,7 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
     {
         for (var backoff = FirstMoveBackoff; ; backoff = backoff * 2 < MaxMoveBackoff ? backoff * 2 : MaxMoveBackoff)
         {
-            await Task.Delay(backoff, inputs.Clock, stop).ConfigureAwait(false);
+            await Task.Delay(backoff, inputs.Clock, stop);
             await _oneAtATime.WaitAsync(stop);
             try
             {

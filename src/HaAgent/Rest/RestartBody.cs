@@ -7,15 +7,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
-/// <summary>The body of <c>POST /restart</c>: what can be judged without looking at the server. Pure.</summary>
-/// <remarks>Its keys are examined in the order given, and the first bad one decides (rest-api 10.3).</remarks>
+/// <summary>Parses the body of <c>POST /restart</c>, and performs the checks that do not need the server.</summary>
+/// <remarks>As in Patroni, the fields are checked in the order given, and the first error is reported.</remarks>
 internal static class RestartBody
 {
-    /// <param name="Request">What is asked of the core; null when refused.</param>
-    /// <param name="Code">HTTP status of the refusal.</param>
-    /// <param name="Text">The sentence of the refusal, as tools know it.</param>
-    public sealed record Judgement(OperatorRequest? Request, int Code, string Text);
-
     private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
 
     private static readonly (string Text, PostgresRole Role)[] Roles =
@@ -25,99 +20,32 @@ internal static class RestartBody
         ("replica", PostgresRole.Replica),
     ];
 
-    /// <param name="body">An object; null: none was sent.</param>
-    public static Judgement Parse(JsonElement? body, bool isPaused, DateTimeOffset now)
+    /// <param name="body">A JSON object; null if the request has no body.</param>
+    public static ParsedRequest Parse(JsonElement? body, bool isPaused, DateTimeOffset now)
     {
-        if (body is not { } given)
+        if (body is not { } fields)
         {
-            return new(new OperatorRequest.Restart(default, null), 0, "");
+            return ParsedRequest.Accept(new OperatorRequest.Restart(default, null));
         }
 
-        if (isPaused && given.TryGetProperty("schedule", out _))
+        if (isPaused && fields.TryGetProperty("schedule", out _))
         {
-            return new(null, 500, "Can't schedule restart in the paused state");
+            return ParsedRequest.Reject(500, "Can't schedule restart in the paused state");
         }
 
-        var (filter, timeout, at, published) = (
-            default(RestartFilter),
-            (TimeSpan?)null,
-            (DateTimeOffset?)null,
-            new JsonObject()
-        );
-        foreach (var field in given.EnumerateObject())
+        var builder = new RequestBuilder(now);
+        foreach (var field in fields.EnumerateObject())
         {
-            var value = JsonNode.Parse(field.Value.GetRawText());
-            var text = ValueParsers.Text(value) ?? "";
-
-            // The body becomes part of the member record, which must stay small and readable.
-            published[field.Name] = value is null or JsonValue && PrintableText.IsName(text) ? value : true;
-            switch (field.Name)
+            if (builder.AddField(field) is { } rejection)
             {
-                case "schedule":
-                    switch (LenientTimestamp.TryParse(text, out var schedule))
-                    {
-                        case TimestampReading.WithoutZone:
-                            return new(null, 400, "Timezone information is mandatory for the scheduled restart");
-                        case TimestampReading.Unparsable:
-                            return new(null, 422, SwitchoverBody.Unparsable);
-                        case TimestampReading.OutOfRange:
-                            return new(null, 400, SwitchoverBody.OutOfRange);
-                        case TimestampReading.Understood when schedule < now:
-                            return new(null, 422, "Cannot schedule restart in the past");
-                    }
-
-                    at = schedule;
-                    published[field.Name] = IsoTime.Text(schedule);
-                    break;
-                case "role":
-                    if (Array.Find(Roles, role => role.Text == text) is not { Text: not null } known)
-                    {
-                        return new(null, 400, "PostgreSQL role should be either primary, standby_leader, or replica");
-                    }
-
-                    filter = filter with { Role = known.Role };
-                    break;
-                case "postgres_version":
-                    var (version, problem) = Version(text);
-                    if (problem is not null)
-                    {
-                        return new(null, 400, $"{problem}: {text}");
-                    }
-
-                    filter = filter with { OlderThan = version };
-                    break;
-                case "timeout":
-                    if (ValueParsers.Integer(text, "s") is not ({ } seconds and > 0))
-                    {
-                        return new(null, 400, "Timeout should be a positive number of seconds");
-                    }
-
-                    if (seconds > MaxTimeoutSeconds)
-                    {
-                        return new(null, 400, $"Timeout should be at most {MaxTimeoutSeconds} seconds (7 days)");
-                    }
-
-                    timeout = TimeSpan.FromSeconds(seconds);
-                    published[field.Name] = seconds;
-                    break;
-                case "restart_pending":
-                    filter = filter with { Pending = true }; // whatever its value, as the peers take it
-                    break;
-                default:
-                    return new(null, 400, $"Unknown filter for the scheduled restart: {field.Name}");
+                return rejection;
             }
         }
 
-        return new(
-            at is { } when
-                ? new OperatorRequest.ScheduleRestart(new(when, filter, timeout, JsonText.Compact(published)))
-                : new OperatorRequest.Restart(filter, timeout),
-            0,
-            ""
-        );
+        return ParsedRequest.Accept(builder.Build());
     }
 
-    /// <summary>As PostgreSQL numbers its releases: 15.4 is 150004, 9.6.24 is 90624.</summary>
+    /// <summary>Converts a version to <c>server_version_num</c> format: 15.4 is 150004, and 9.6.24 is 90624.</summary>
     private static (int Number, string? Problem) Version(string text)
     {
         var parts = text.Split('.');
@@ -139,5 +67,106 @@ internal static class RestartBody
             (3, < 10) => ((numbers[0] * 10000) + (numbers[1] * 100) + numbers[2], null),
             _ => (0, "Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted"),
         };
+    }
+
+    /// <summary>Collects the fields of one request. Each setter returns a rejection, or null on success.</summary>
+    private sealed class RequestBuilder(DateTimeOffset now)
+    {
+        private readonly JsonObject _published = [];
+        private RestartFilter _filter;
+        private TimeSpan? _timeout;
+        private DateTimeOffset? _scheduledAt;
+
+        public ParsedRequest? AddField(JsonProperty field)
+        {
+            var value = JsonNode.Parse(field.Value.GetRawText());
+            var text = ValueParsers.Text(value) ?? "";
+
+            // The body becomes part of the member record, which must stay small and readable.
+            _published[field.Name] = value is null or JsonValue && PrintableText.IsName(text) ? value : true;
+            return field.Name switch
+            {
+                "schedule" => SetSchedule(text),
+                "role" => SetRole(text),
+                "postgres_version" => SetVersion(text),
+                "timeout" => SetTimeout(text),
+                "restart_pending" => SetPending(),
+                _ => ParsedRequest.Reject(400, $"Unknown filter for the scheduled restart: {field.Name}"),
+            };
+        }
+
+        public OperatorRequest Build() =>
+            _scheduledAt is { } scheduledAt
+                ? new OperatorRequest.ScheduleRestart(new(scheduledAt, _filter, _timeout, JsonText.Compact(_published)))
+                : new OperatorRequest.Restart(_filter, _timeout);
+
+        private ParsedRequest? SetSchedule(string text)
+        {
+            switch (LenientTimestamp.TryParse(text, out var schedule))
+            {
+                case TimestampReading.WithoutZone:
+                    return ParsedRequest.Reject(400, "Timezone information is mandatory for the scheduled restart");
+                case TimestampReading.Unparsable:
+                    return ParsedRequest.Reject(422, SwitchoverBody.Unparsable);
+                case TimestampReading.OutOfRange:
+                    return ParsedRequest.Reject(400, SwitchoverBody.OutOfRange);
+                case TimestampReading.Understood when schedule < now:
+                    return ParsedRequest.Reject(422, "Cannot schedule restart in the past");
+            }
+
+            _scheduledAt = schedule;
+            _published["schedule"] = IsoTime.Text(schedule);
+            return null;
+        }
+
+        private ParsedRequest? SetRole(string text)
+        {
+            if (Array.Find(Roles, role => role.Text == text) is not { Text: not null } known)
+            {
+                return ParsedRequest.Reject(
+                    400,
+                    "PostgreSQL role should be either primary, standby_leader, or replica"
+                );
+            }
+
+            _filter = _filter with { Role = known.Role };
+            return null;
+        }
+
+        private ParsedRequest? SetVersion(string text)
+        {
+            var (version, problem) = Version(text);
+            if (problem is not null)
+            {
+                return ParsedRequest.Reject(400, $"{problem}: {text}");
+            }
+
+            _filter = _filter with { OlderThan = version };
+            return null;
+        }
+
+        private ParsedRequest? SetTimeout(string text)
+        {
+            if (ValueParsers.Integer(text, "s") is not ({ } seconds and > 0))
+            {
+                return ParsedRequest.Reject(400, "Timeout should be a positive number of seconds");
+            }
+
+            if (seconds > MaxTimeoutSeconds)
+            {
+                return ParsedRequest.Reject(400, $"Timeout should be at most {MaxTimeoutSeconds} seconds (7 days)");
+            }
+
+            _timeout = TimeSpan.FromSeconds(seconds);
+            _published["timeout"] = seconds;
+            return null;
+        }
+
+        /// <summary>As in Patroni, the presence of the field enables the filter, whatever its value.</summary>
+        private ParsedRequest? SetPending()
+        {
+            _filter = _filter with { Pending = true };
+            return null;
+        }
     }
 }

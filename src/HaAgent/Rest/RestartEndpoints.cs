@@ -6,13 +6,15 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>What operators ask of the local server: restart it, now or later; make its copy anew.</summary>
+/// <summary>Handles requests to restart or reinitialize the local PostgreSQL server.</summary>
 internal sealed class RestartEndpoints(RequestDesk desk, StatusAnswers answers, TimeProvider clock)
 {
-    /// <summary><c>POST /restart</c>. The answer to an immediate one comes with its end, however long that takes.</summary>
+    /// <summary>
+    /// <c>POST /restart</c>. An immediate restart responds when it has finished, however long that takes.
+    /// </summary>
     public async ValueTask<HttpReply> RestartAsync(RestRequest request)
     {
-        var (body, refusal) = await RequestBody.ReadOptionalAsync(request).ConfigureAwait(false);
+        var (body, refusal) = await RequestBody.ReadOptionalAsync(request);
         if (refusal is not null)
         {
             return refusal;
@@ -22,19 +24,19 @@ internal sealed class RestartEndpoints(RequestDesk desk, StatusAnswers answers, 
         var judged = RestartBody.Parse(body, isPaused, clock.GetUtcNow());
         return judged.Request is null
             ? HttpReply.Text(judged.Code, judged.Text)
-            : await desk.AwaitEndAsync(judged.Request, patience: null, request.Stop).ConfigureAwait(false);
+            : await desk.AwaitEndAsync(judged.Request, patience: null, request.Stop);
     }
 
     /// <summary><c>DELETE /restart</c>.</summary>
     public ValueTask<HttpReply> CancelAsync(CancellationToken stop) =>
         desk.AwaitEndAsync(new OperatorRequest.CancelRestart(), patience: null, stop);
 
-    /// <summary><c>POST /reinitialize</c>: the answer says that it was begun.</summary>
+    /// <summary><c>POST /reinitialize</c>. Responds as soon as the reinitialization has started.</summary>
     public async ValueTask<HttpReply> ReinitializeAsync(RestRequest request)
     {
-        var (body, refusal) = await RequestBody.ReadOptionalAsync(request).ConfigureAwait(false);
+        var (body, refusal) = await RequestBody.ReadOptionalAsync(request);
         var reinitialize = new OperatorRequest.Reinitialize(IsSet(body, "force"), IsSet(body, "from_leader"));
-        return refusal ?? await desk.AwaitEndAsync(reinitialize, patience: null, request.Stop).ConfigureAwait(false);
+        return refusal ?? await desk.AwaitEndAsync(reinitialize, patience: null, request.Stop);
     }
 
     private static bool IsSet(JsonElement? body, string name) =>

@@ -1,12 +1,12 @@
 namespace HaAgent.Rest;
 
-/// <summary>A question that takes a while. It is asked once for all callers that wait for the answer.</summary>
+/// <summary>Runs a slow query once on behalf of all callers that are waiting for its result.</summary>
+/// <param name="ask">Runs the query. Returns null if there is no result.</param>
+/// <param name="limit">Returns the time after which a query counts as failed and no longer delays the next one.</param>
 /// <remarks>
-/// A caller that comes while the question is being asked waits for the next answer, because the current one may describe the state before the
-/// call. So at most one question is under way, however many callers wait.
+/// A caller that arrives during a query waits for the next one, because the current result may predate the call. At
+/// most one query is awaited at a time, however many callers there are.
 /// </remarks>
-/// <param name="ask">Null: no answer.</param>
-/// <param name="limit">How long it may take. After that it counts as not answered, and does not delay other callers.</param>
 internal sealed class SharedQuestion<T>(
     Func<Task<T?>> ask,
     Func<TimeSpan> limit,
@@ -16,7 +16,8 @@ internal sealed class SharedQuestion<T>(
     where T : class
 {
     /// <summary>
-    /// Bounds the callers that keep waiting after their connection has closed. Open connections never reach it.
+    /// Limits the callers that keep waiting after their connection has closed. Open connections alone never reach this
+    /// limit.
     /// </summary>
     public const int MaxWaiting = 4096;
 
@@ -25,7 +26,7 @@ internal sealed class SharedQuestion<T>(
     private Task _asked = Task.CompletedTask;
     private Task<T?>? _next;
 
-    /// <returns>An answer to a question that was begun after this call; null when there is none in time.</returns>
+    /// <returns>The result of a query that started after this call; null if there is none in time.</returns>
     public async ValueTask<T?> AskAsync(TimeSpan patience)
     {
         Task<T?> mine;
@@ -42,7 +43,7 @@ internal sealed class SharedQuestion<T>(
 
         try
         {
-            return await mine.WaitAsync(patience, clock, stop).ConfigureAwait(false);
+            return await mine.WaitAsync(patience, clock, stop);
         }
         catch (Exception e)
             when (e is TimeoutException || (e is OperationCanceledException && stop.IsCancellationRequested))
@@ -60,13 +61,13 @@ internal sealed class SharedQuestion<T>(
 
     private async Task<T?> AskNextAsync(Task before)
     {
-        await Task.Yield(); // leaves the caller's lock
+        await Task.Yield(); // Leave the caller's lock.
         await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)
         {
-            (_asked, _next) = (_next!, null); // this very task
+            (_asked, _next) = (_next!, null); // The next query is this task.
         }
 
-        return await ask().WaitAsync(limit(), clock).ConfigureAwait(false);
+        return await ask().WaitAsync(limit(), clock);
     }
 }

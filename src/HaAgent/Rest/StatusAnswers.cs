@@ -6,8 +6,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// The latest published status with all that is derived from it, worked out once per publication and shared by all
-/// requests.
+/// Caches the node state and the status document that are derived from the latest published status. They are computed
+/// once per publication and shared by all requests.
 /// </summary>
 internal sealed class StatusAnswers(
     StatusBoard board,
@@ -18,27 +18,37 @@ internal sealed class StatusAnswers(
 {
     private volatile Publication? _latest;
 
-    /// <summary>As the loop published it; null until it has ended its first turn.</summary>
+    /// <summary>The latest status; null until the HA loop has published one.</summary>
     public NodeStatus? Status => board.Latest;
 
     public Instant Now => Instant.Now(clock);
 
     public TimeSpan RetryTimeout => (Status?.Settings ?? HaSettings.Default).RetryTimeout;
 
-    /// <summary>What is true of the node at this moment; null until the loop has ended its first turn.</summary>
-    public NodeFacts? Facts() => Latest()?.At(Now).Facts;
+    /// <summary>Returns the current node state; null until the HA loop has published a status.</summary>
+    public NodeFacts? Facts() => Latest()?.At(Now).Node;
 
-    /// <summary>The status document by what is published and the clock; null until the loop has ended its first turn.</summary>
+    /// <summary>
+    /// Returns the status document without querying PostgreSQL; null until the HA loop has published a status.
+    /// </summary>
     public byte[]? Document()
     {
         var queued = logQueueLength();
-        return Latest()?.At(Now) is not { } account ? null
-            : queued > 2 ? StatusDocument.Render(account.Facts, queued, logRecordsLost())
-            : account.Document;
+        if (Latest()?.At(Now) is not { } account)
+        {
+            return null;
+        }
+
+        return queued > StatusDocument.MaxUnreportedLogQueueLength
+            ? StatusDocument.Render(account.Node, queued, logRecordsLost())
+            : account.Json;
     }
 
-    /// <summary>The same with positions measured just now, or none when there was no answer in time.</summary>
-    /// <remarks>A stale status gives no answer in an election: a node that cannot act must not influence it.</remarks>
+    /// <summary>Renders the status document for another member, with WAL positions from a fresh reading.</summary>
+    /// <param name="measured">Null if PostgreSQL did not respond in time. The positions are then omitted.</param>
+    /// <remarks>
+    /// A stale status reports no position either, because a node that cannot act must not influence an election.
+    /// </remarks>
     public byte[]? ToPeer(PostgresReading? measured)
     {
         if (Status is not { } status)
@@ -61,13 +71,13 @@ internal sealed class StatusAnswers(
         var latest = _latest;
         if (status is not null && !ReferenceEquals(latest?.Status, status))
         {
-            _latest = latest = new(status);
+            _latest = latest = new Publication(status);
         }
 
         return status is null ? null : latest;
     }
 
-    /// <summary>One published status, and what becomes of it with time.</summary>
+    /// <summary>One published status, with a cache entry for each stage of its aging.</summary>
     private sealed class Publication(NodeStatus status)
     {
         private Account? _known;
@@ -76,18 +86,28 @@ internal sealed class StatusAnswers(
 
         public NodeStatus Status => status;
 
-        // Two requests may both compute it at first. The results are the same.
-        public Account At(Instant now) =>
-            status.IsStale(now) ? _stale ??= new(new(status, status.Cluster, isStale: true))
-            : status.ClusterAt(now) is { } cluster ? _known ??= new(new(status, cluster))
-            : _unknown ??= new(new(status, cluster: null));
+        // Two requests may compute the same entry concurrently, which is harmless.
+        public Account At(Instant now)
+        {
+            if (status.IsStale(now))
+            {
+                return _stale ??= new Account(new NodeFacts(status, status.Cluster, isStale: true));
+            }
+
+            if (status.ClusterAt(now) is { } cluster)
+            {
+                return _known ??= new Account(new NodeFacts(status, cluster));
+            }
+
+            return _unknown ??= new Account(new NodeFacts(status, cluster: null));
+        }
     }
 
     private sealed class Account(NodeFacts facts)
     {
         private byte[]? _document;
 
-        public NodeFacts Facts => facts;
-        public byte[] Document => _document ??= StatusDocument.Render(facts, queued: 0, lost: 0);
+        public NodeFacts Node => facts;
+        public byte[] Json => _document ??= StatusDocument.Render(facts, queued: 0, lost: 0);
     }
 }

@@ -9,21 +9,30 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// The node status document: the body of health checks by GET and of <c>GET /patroni</c>, the answer that peers read.
+/// Renders the node status document, which is the body of GET health checks and of <c>GET /patroni</c>. Other members
+/// read it during elections.
 /// </summary>
 internal static class StatusDocument
 {
     /// <summary>
-    /// Random for each process. An agent that finds its own value in an answer has asked itself. Names and addresses cannot show that, because a
-    /// copied configuration has the same ones.
+    /// A random value that identifies this process. An agent that finds it in a response has reached itself. Names and
+    /// addresses cannot prove that, because a copied configuration has the same ones.
     /// </summary>
     public static readonly string ProcessId = RandomNumberGenerator.GetHexString(32, lowercase: true);
 
-    /// <summary>Beside the positions of a standby that has started and is still on its way through its own WAL. Only this product tells and reads it.</summary>
+    /// <summary>
+    /// The key in <c>xlog</c> that marks a standby that is still replaying its local WAL after a start. Patroni does
+    /// not use it.
+    /// </summary>
     public const string ReplaysOwnWal = "replays_own_wal";
 
-    /// <summary>In <c>haagent</c>: the timeline of the last leader that the node knows of; 0 if unknown.</summary>
+    /// <summary>
+    /// The key in <c>haagent</c> for the timeline of the last known leader; its value is 0 if that is unknown.
+    /// </summary>
     public const string ClusterTimeline = "cluster_timeline";
+
+    /// <summary>As in Patroni, the length of the log queue is reported only if it exceeds this value.</summary>
+    public const int MaxUnreportedLogQueueLength = 2;
 
     /// <param name="queued">Log records waiting to be written.</param>
     /// <param name="lost">Log records that were not written since the agent started.</param>
@@ -70,7 +79,7 @@ internal static class StatusDocument
             document["watchdog_failed"] = true;
         }
 
-        if (queued > 2)
+        if (queued > MaxUnreportedLogQueueLength)
         {
             document["logger_queue_size"] = queued;
             if (lost > 0)
@@ -79,6 +88,13 @@ internal static class StatusDocument
             }
         }
 
+        document["haagent"] = BuildHaAgentSection(facts);
+        return JsonText.SpacedBytes(document);
+    }
+
+    private static JsonObject BuildHaAgentSection(NodeFacts facts)
+    {
+        var status = facts.Status;
         var own = new JsonObject
         {
             ["version"] = ProductVersion.Own,
@@ -107,8 +123,7 @@ internal static class StatusDocument
             own["copied_bytes"] = copied.Value;
         }
 
-        document["haagent"] = own;
-        return JsonText.SpacedBytes(document);
+        return own;
     }
 
     /// <summary>Identifies the sender of an HTTP body. Every status document has the key <c>patroni</c>.</summary>
@@ -122,7 +137,9 @@ internal static class StatusDocument
         return answer.IndexOf("\"patroni\":"u8) >= 0 ? ApiAnswer.AnotherAgent : ApiAnswer.Unidentified;
     }
 
-    /// <summary>Before the first turn of the loop nothing is known but who this is.</summary>
+    /// <summary>
+    /// Renders the document before the HA loop has published a status, when only the names are known.
+    /// </summary>
     public static byte[] RenderUnborn(string scope, string name)
     {
         var document = new JsonObject
@@ -177,7 +194,8 @@ internal static class StatusDocument
     }
 
     /// <summary>
-    /// An unknown position is left out. Then the other members treat this node as unreachable, and not as one at position zero (S6).
+    /// Omits an unknown position, so that other members treat this node as unreachable instead of as being at LSN 0
+    /// (invariant S6 in docs/invariants.md).
     /// </summary>
     private static void AddPosition(JsonObject document, NodeFacts facts, SqlReading.Answered sql)
     {
@@ -186,13 +204,14 @@ internal static class StatusDocument
             return;
         }
 
+        var replayedAt = sql.ReplayedAt is { } at ? IsoTime.TextWithBlank(at) : null;
         document["xlog"] = !sql.InRecovery
             ? new JsonObject { ["location"] = sql.Flushed.Value }
             : new JsonObject
             {
                 ["received_location"] = facts.Received.Value,
                 ["replayed_location"] = facts.Replayed.Value,
-                ["replayed_timestamp"] = sql.ReplayedAt is { } at ? IsoTime.TextWithBlank(at) : null,
+                ["replayed_timestamp"] = replayedAt,
                 ["paused"] = sql.ReplayPaused,
             };
         if (sql.ReplaysOwnWal)

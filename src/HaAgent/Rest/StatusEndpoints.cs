@@ -4,16 +4,17 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest;
 
-/// <summary>
-/// Requests that change nothing: health checks, probes, the questions of elections, metrics, and what the store holds.
-/// </summary>
+/// <summary>A member name together with the name of its cluster.</summary>
+internal sealed record ScopedMemberName(string Scope, NodeName Name);
+
+/// <summary>Handles the read-only requests: health checks, node status, metrics and the contents of the DCS.</summary>
 /// <remarks>
-/// Health checks, probes and metrics come from the published status and the clock alone; only the answer waits for
-/// PostgreSQL and only what shows the store waits for the store, each with a deadline, and with one question for all who ask at the same time.
+/// Health checks and metrics use only the published status and the clock. Only <c>GET /patroni</c> waits for
+/// PostgreSQL, and only the endpoints that show DCS contents wait for the DCS. Those waits have a timeout, and
+/// concurrent requests share one query.
 /// </remarks>
 internal sealed class StatusEndpoints(
-    NodeName name,
-    string scope,
+    ScopedMemberName member,
     StatusAnswers answers,
     IDcs dcs,
     FreshStatus fresh,
@@ -21,30 +22,32 @@ internal sealed class StatusEndpoints(
     Func<ProcessFigures> process
 )
 {
-    /// <summary>How long a request waits for the store while an older answer can still be used.</summary>
+    /// <summary>How long a request waits for the DCS if a recent cluster state is available as a fallback.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    private readonly byte[] _unborn = StatusDocument.RenderUnborn(scope, name.Value);
+    private readonly byte[] _unborn = StatusDocument.RenderUnborn(member.Scope, member.Name.Value);
     private volatile MetricsDocument? _metrics;
-    private volatile Tuple<ClusterState, byte[]>? _cluster;
+    private volatile RenderedCluster? _cluster;
 
-    /// <summary>Any path: 200 or 503.</summary>
+    /// <summary>Returns 200 or 503 for a health check on any path.</summary>
     public int Check(RequestTarget target) =>
         answers.Facts() is { } facts ? HealthRules.Check(facts, answers.Now, target) : 503;
 
-    /// <summary>The same with the status document.</summary>
+    /// <summary>Returns the result of a health check with the status document as the body.</summary>
     public HttpReply CheckWithDocument(RequestTarget target) =>
         HttpReply.Json(Check(target), answers.Document() ?? _unborn);
 
-    /// <summary>An agent that has not started its loop yet is alive: it may wait long for the store.</summary>
+    /// <summary>
+    /// An agent whose HA loop has not started yet counts as alive, because it may be waiting for the DCS.
+    /// </summary>
     public HttpReply Liveness() =>
         HttpReply.Status(answers.Facts() is not { } facts || HealthRules.IsAlive(facts, answers.Now) ? 200 : 503);
 
     public HttpReply Readiness(RequestTarget target) =>
         HttpReply.Status(answers.Facts() is { } facts && HealthRules.IsReady(facts, answers.Now, target) ? 200 : 503);
 
-    public async ValueTask<HttpReply> AnswerAsync() =>
-        HttpReply.Json(200, await fresh.DocumentAsync().ConfigureAwait(false) ?? _unborn);
+    /// <summary><c>GET /patroni</c>.</summary>
+    public async ValueTask<HttpReply> AnswerAsync() => HttpReply.Json(200, await fresh.DocumentAsync() ?? _unborn);
 
     public HttpReply Metrics()
     {
@@ -52,38 +55,41 @@ internal sealed class StatusEndpoints(
         var document = _metrics;
         if (document is null || !document.Tells(facts, figures))
         {
-            _metrics = document = new(facts, scope, name.Value, figures);
+            _metrics = document = new MetricsDocument(facts, member.Scope, member.Name.Value, figures);
         }
 
-        return new(200, ReplyShape.Full, "text/plain", document.At(answers.Now));
+        return new HttpReply(200, ReplyShape.Full, "text/plain", document.At(answers.Now));
     }
 
-    /// <summary>Asks the store, and tells what it said last when it does not answer soon.</summary>
+    /// <summary>Reads the DCS, and falls back to the recent cluster state if the read is slow.</summary>
     public async ValueTask<HttpReply> ClusterAsync()
     {
         var patience = LastKnown() is null || RetryTimeout < Patience ? RetryTimeout : Patience;
-        if ((await store.AskAsync(patience).ConfigureAwait(false) ?? LastKnown()) is not { } cluster)
+        if ((await store.AskAsync(patience) ?? LastKnown()) is not { } cluster)
         {
             return StoreIsSilent();
         }
 
         var document = _cluster;
-        if (!ReferenceEquals(document?.Item1, cluster))
+        if (!ReferenceEquals(document?.Cluster, cluster))
         {
-            _cluster = document = new(cluster, ClusterDocument.Render(cluster, scope, answers.Status?.Settings));
+            _cluster = document = new RenderedCluster(
+                cluster,
+                ClusterDocument.Render(cluster, member.Scope, answers.Status?.Settings)
+            );
         }
 
-        return HttpReply.Json(200, document!.Item2); // it is the one, or has just become it
+        return HttpReply.Json(200, document!.Json); // Either cached or rendered above.
     }
 
     public async ValueTask<HttpReply> HistoryAsync() =>
-        await ViewAsync().ConfigureAwait(false) is { } cluster
+        await ViewAsync() is { } cluster
             ? HttpReply.Json(200, ClusterDocument.RenderHistory(cluster))
             : StoreIsSilent();
 
     public async ValueTask<HttpReply> ConfigAsync(ConfigAccess access)
     {
-        if (await ViewAsync().ConfigureAwait(false) is not { } cluster)
+        if (await ViewAsync() is not { } cluster)
         {
             return StoreIsSilent();
         }
@@ -91,13 +97,13 @@ internal sealed class StatusEndpoints(
         return cluster.Config is { } config ? ConfigEndpoints.Show(config, access) : HttpReply.ErrorPage(502);
     }
 
-    /// <summary>The failsafe members as last read, however long the store has been silent.</summary>
+    /// <summary>Returns the failsafe members as last read, however long the DCS has been unreachable.</summary>
     public HttpReply Failsafe() =>
         (LastKnown() ?? answers.Status?.LastCluster)?.Failsafe is { } members
             ? HttpReply.Json(200, ClusterDocument.RenderFailsafe(members))
             : HttpReply.ErrorPage(502);
 
-    /// <summary>What the store says, or said no longer than <c>ttl</c> ago; null: nothing is known.</summary>
+    /// <summary>Returns the current cluster state, or one that is at most <c>ttl</c> old; otherwise null.</summary>
     public ClusterState? LastKnown() =>
         (dcs.Latest as DcsReading.Answered)?.Cluster ?? answers.Status?.ClusterAt(answers.Now);
 
@@ -106,11 +112,10 @@ internal sealed class StatusEndpoints(
     public HttpReply StoreIsSilent() =>
         HttpReply.Text(
             503,
-            FormattableString.Invariant(
-                $"The configuration store did not answer within {RetryTimeout.TotalSeconds:0.#} seconds"
-            )
+            FormattableString.Invariant($"The DCS did not respond within {RetryTimeout.TotalSeconds:0.#} seconds")
         );
 
-    private async ValueTask<ClusterState?> ViewAsync() =>
-        LastKnown() ?? await store.AskAsync(RetryTimeout).ConfigureAwait(false);
+    private async ValueTask<ClusterState?> ViewAsync() => LastKnown() ?? await store.AskAsync(RetryTimeout);
+
+    private sealed record RenderedCluster(ClusterState Cluster, byte[] Json);
 }

@@ -1,22 +1,17 @@
 using System.Text.Json;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest;
 
 /// <summary>
-/// The body of <c>POST /switchover</c> and <c>POST /failover</c>: what can be judged without looking at the cluster.
-/// Pure.
+/// Parses the body of <c>POST /switchover</c> and <c>POST /failover</c>, and performs the checks that do not need the
+/// cluster state.
 /// </summary>
 internal static class SwitchoverBody
 {
-    /// <param name="Request">What is asked of the core; null when refused.</param>
-    /// <param name="Code">HTTP status of the refusal.</param>
-    /// <param name="Text">The sentence of the refusal, as tools know it.</param>
-    /// <param name="IsRenamedFailover">A failover that names a leader: it is taken for a switchover.</param>
-    public sealed record Judgement(OperatorRequest? Request, int Code, string Text, bool IsRenamedFailover = false);
-
     public const string Unparsable =
         "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601";
 
@@ -24,13 +19,15 @@ internal static class SwitchoverBody
 
     private static readonly string[] TextFields = ["leader", "candidate", "member", "scheduled_at"];
 
-    /// <param name="isFailover">Sent to <c>/failover</c>.</param>
-    public static Judgement Parse(bool isFailover, JsonElement body, bool isPaused, DateTimeOffset now)
+    /// <param name="isFailover">
+    /// The request was sent to <c>/failover</c>. If it names a leader, it is treated as a switchover.
+    /// </param>
+    public static ParsedRequest Parse(bool isFailover, JsonElement body, bool isPaused, DateTimeOffset now)
     {
         if (Array.Find(TextFields, name => !IsShortText(body, name)) is { } field)
         {
             const int Longest = PrintableText.MaxNameLength;
-            return new(null, 400, $"{field} must be printable text of at most {Longest} characters");
+            return ParsedRequest.Reject(400, $"{field} must be printable text of at most {Longest} characters");
         }
 
         var leader = Text(body, "leader");
@@ -45,7 +42,7 @@ internal static class SwitchoverBody
         var isSwitchover = !isFailover || isRenamed;
         if (Refusal(isSwitchover, leader, candidate, scheduledAt, isPaused, now) is var (code, text))
         {
-            return new(null, code, text, isRenamed);
+            return ParsedRequest.Reject(code, text) with { IsFailoverWithLeader = isRenamed };
         }
 
         body.TryGetProperty(FailoverRecordWriter.AllowSlotLoss, out var flag);
@@ -55,7 +52,8 @@ internal static class SwitchoverBody
             && flag.ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined)
         )
         {
-            return new(null, 400, $"allow_slot_loss must be true or false, not {flag.GetRawText()}", isRenamed);
+            var message = $"allow_slot_loss must be true or false, not {flag.GetRawText()}";
+            return ParsedRequest.Reject(400, message) with { IsFailoverWithLeader = isRenamed };
         }
 
         DateTimeOffset? at =
@@ -63,14 +61,10 @@ internal static class SwitchoverBody
             && LenientTimestamp.TryParse(scheduledAt, out var read) == TimestampReading.Understood
                 ? read
                 : null;
-        return new(
-            isSwitchover
-                ? new OperatorRequest.Switchover(new(leader), new(candidate), at, allowSlotLoss)
-                : new OperatorRequest.Failover(new(candidate)),
-            0,
-            "",
-            isRenamed
-        );
+        OperatorRequest request = isSwitchover
+            ? new OperatorRequest.Switchover(new NodeName(leader), new NodeName(candidate), at, allowSlotLoss)
+            : new OperatorRequest.Failover(new NodeName(candidate));
+        return ParsedRequest.Accept(request) with { IsFailoverWithLeader = isRenamed };
     }
 
     private static (int Code, string Text)? Refusal(
@@ -136,7 +130,10 @@ internal static class SwitchoverBody
         };
     }
 
-    /// <summary>Ignoring a list or an object in <c>scheduled_at</c> would start the switchover immediately.</summary>
+    /// <summary>
+    /// Rejects a non-empty array or object, because ignoring one in <c>scheduled_at</c> would start the switchover
+    /// immediately.
+    /// </summary>
     private static bool IsShortText(JsonElement body, string name) =>
         !body.TryGetProperty(name, out var value)
         || value.ValueKind switch
@@ -146,7 +143,9 @@ internal static class SwitchoverBody
             _ => PrintableText.IsName(Text(body, name)),
         };
 
-    /// <summary>Empty for what Patroni takes for "not given": missing, null, false, zero and empty values.</summary>
+    /// <summary>
+    /// Returns an empty string for the values that Patroni treats as absent: missing, null, false, zero and empty.
+    /// </summary>
     private static string Text(JsonElement body, string name) =>
         !body.TryGetProperty(name, out var value)
             ? ""

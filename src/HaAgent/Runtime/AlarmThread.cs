@@ -2,15 +2,17 @@ using HaAgent.Guard;
 
 namespace HaAgent.Runtime;
 
-/// <summary>A clock whose timers run on a thread of their own, whatever else the process does.</summary>
+/// <summary>A time provider whose timers fire on a dedicated thread.</summary>
 /// <remarks>
-/// .NET's own timers run on the thread pool. If the pool is full of work that blocks, the loop would sleep past the end of its lease, while the
-/// server is still writable (S2). .NET's timers also stop while the machine is suspended; these do not.
-/// The callbacks run one after the other, so they must be quick.
+/// .NET timers fire on the thread pool. If the pool is starved, the HA loop would sleep past the expiry of its lease
+/// while PostgreSQL still accepts writes (invariant S2 in docs/invariants.md). .NET timers also stop while the machine
+/// is suspended, and these do not. Callbacks run sequentially, so they must be short.
 /// </remarks>
 internal sealed class AlarmThread : TimeProvider, IDisposable
 {
-    /// <summary>The proof of safety allows an alarm to be this late, on a machine that has no time for this thread.</summary>
+    /// <summary>
+    /// The scheduling delay of this thread that the safety proof allows for on an overloaded machine.
+    /// </summary>
     internal static readonly TimeSpan Latest = TimeSpan.FromSeconds(1);
 
     private readonly BoottimeTimeProvider _clock = BoottimeTimeProvider.Instance;
@@ -33,7 +35,7 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
 
     public override DateTimeOffset GetUtcNow() => _clock.GetUtcNow();
 
-    /// <param name="period">None: each fires once.</param>
+    /// <param name="period">Must be infinite, because periodic timers are not supported.</param>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
         var alarm = new Alarm(this, callback, state);
@@ -41,13 +43,13 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
         return alarm;
     }
 
-    /// <summary>No alarm fires any more.</summary>
+    /// <summary>Stops the thread. Pending alarms do not fire.</summary>
     public void Dispose()
     {
         lock (_gate)
         {
             _isDisposed = true;
-            _timer.Set(1); // long ago: the thread wakes, and ends
+            _timer.Set(1); // A time in the past wakes the thread, which then exits.
         }
     }
 
@@ -61,7 +63,7 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
         _timer.Dispose();
     }
 
-    /// <summary>Waits for the first alarm to be due; null at the end.</summary>
+    /// <summary>Blocks until the earliest alarm is due. Returns null after disposal.</summary>
     private Alarm? Next()
     {
         while (true)
@@ -113,7 +115,7 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
         {
             if (period != Timeout.InfiniteTimeSpan)
             {
-                throw new NotSupportedException("An alarm fires once.");
+                throw new NotSupportedException("Periodic alarms are not supported.");
             }
 
             thread.Set(this, dueTime);

@@ -2,11 +2,12 @@ using HaAgent.Guard;
 
 namespace HaAgent.Runtime;
 
-/// <summary>The agent's clock: timestamps of CLOCK_BOOTTIME, which does not stop while the machine is suspended.</summary>
+/// <summary>
+/// The agent's clock. Timestamps come from CLOCK_BOOTTIME, which keeps running while the machine is suspended.
+/// </summary>
 /// <remarks>
-/// .NET's own timestamps are CLOCK_MONOTONIC on Linux: after a suspend of an hour they would grant an hour to a lease
-/// that ran out long ago. Timers are the system's and may fire late by a suspend; whoever they wake compares with
-/// this clock.
+/// On Linux, .NET uses CLOCK_MONOTONIC, so after a suspend an expired lease would still appear valid. Timers are the
+/// standard .NET timers and may fire late after a suspend, so the code they wake must check this clock.
 /// </remarks>
 internal sealed class BoottimeTimeProvider : TimeProvider
 {

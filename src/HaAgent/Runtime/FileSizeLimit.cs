@@ -2,15 +2,15 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Runtime;
 
-/// <summary>The size that the process's files may have (<c>LimitFSIZE</c>, <c>ulimit -f</c>).</summary>
+/// <summary>Handles the file size limit of the process (<c>LimitFSIZE</c>, <c>ulimit -f</c>).</summary>
 internal static partial class FileSizeLimit
 {
     private const int SigXfsz = 25;
     private const nint Ignore = 1;
 
     /// <summary>
-    /// At the limit a write fails, as on a full disk. Otherwise the kernel would kill the process that writes: the agent, because of a line in
-    /// its log.
+    /// Ignores SIGXFSZ, so that a write beyond the limit fails as it would on a full disk. By default the signal would
+    /// kill the agent when its log file reaches the limit.
     /// </summary>
     public static void Survive() => _ = SetHandler(SigXfsz, Ignore);
 

@@ -7,11 +7,13 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Runtime;
 
-/// <summary>Allows only one agent per data directory. The lock ends with its process, however the process ends.</summary>
+/// <summary>
+/// Allows only one agent per data directory. The kernel releases the lock when the process exits for any reason.
+/// </summary>
 /// <remarks>
-/// flock(2) on a file that is closed on exec, so that a PostgreSQL that outlives its agent does not keep the lock.
-/// Opened by open(2): .NET's own opening takes a shared lock of the same kind, and would fail before the holder's pid
-/// could be read.
+/// The lock is flock(2) on a file that is closed on exec, so a PostgreSQL server that outlives its agent does not keep
+/// it. The file is opened with open(2), because .NET takes its own shared flock when it opens a file, and would fail
+/// before the holder's pid could be read.
 /// </remarks>
 internal sealed partial class InstanceLock : IDisposable
 {
@@ -43,8 +45,7 @@ internal sealed partial class InstanceLock : IDisposable
             var error = Marshal.GetLastPInvokeError();
             file.Dispose();
             throw new ConfigurationException(
-                $"The run directory '{runDirectory}' cannot be used ({Marshal.GetPInvokeErrorMessage(error)}):"
-                    + " create it and give it to the user that runs haagent"
+                $"The run directory '{runDirectory}' cannot be used ({Marshal.GetPInvokeErrorMessage(error)}): create it and make the user that runs haagent its owner"
             );
         }
 
@@ -55,14 +56,13 @@ internal sealed partial class InstanceLock : IDisposable
             file.Dispose();
             throw new ConfigurationException(
                 error == WouldBlock
-                    ? $"Another haagent ({holder}) manages '{dataDirectory}' already:"
-                        + " stop that one first, or give this one a data directory of its own"
+                    ? $"Another haagent ({holder}) manages '{dataDirectory}' already: stop that agent first, or configure a different data directory"
                     : $"The lock '{path}' cannot be taken: {Marshal.GetPInvokeErrorMessage(error)}"
             );
         }
 
         WritePid(file);
-        return new(file);
+        return new InstanceLock(file);
     }
 
     public void Dispose() => _file.Dispose();
@@ -76,8 +76,7 @@ internal sealed partial class InstanceLock : IDisposable
         catch (IOException e)
         {
             throw new ConfigurationException(
-                $"The run directory '{runDirectory}' cannot be used ({e.Message}):"
-                    + " create it and give it to the user that runs haagent"
+                $"The run directory '{runDirectory}' cannot be used ({e.Message}): create it and make the user that runs haagent its owner"
             );
         }
     }
@@ -92,7 +91,8 @@ internal sealed partial class InstanceLock : IDisposable
         }
         catch (IOException)
         {
-            // For example, the disk is full. Only the lock matters. The pid in the file just tells a second agent who has the lock.
+            // The disk may be full. The lock still works, and the pid is only used in the error message of a second
+            // agent.
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed partial class InstanceLock : IDisposable
         Span<byte> text = stackalloc byte[16];
         var length = RandomAccess.Read(file, text, 0);
         var pid = Encoding.ASCII.GetString(text[..length]).Trim();
-        return pid.Length > 0 ? $"pid {pid}" : "its pid is not known";
+        return pid.Length > 0 ? $"pid {pid}" : "pid unknown";
     }
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

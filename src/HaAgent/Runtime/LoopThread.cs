@@ -1,11 +1,11 @@
 namespace HaAgent.Runtime;
 
-/// <summary>A thread of its own for the HA loop, so that a full thread pool cannot stop it.</summary>
-/// <remarks>What wakes it does not pass through the pool either: <see cref="AlarmThread"/> and <c>WakeUp</c>.</remarks>
+/// <summary>Runs the HA loop on a dedicated thread, so that a starved thread pool cannot stop it.</summary>
+/// <remarks>The loop's wake-ups bypass the pool as well; see <see cref="AlarmThread"/>.</remarks>
 internal static class LoopThread
 {
-    /// <param name="body">Runs the loop's pump; returns when the loop has ended.</param>
-    /// <returns>Completes when it has returned; faulted with what it threw.</returns>
+    /// <param name="body">Runs the event loop until the HA loop exits.</param>
+    /// <returns>A task that completes when <paramref name="body"/> returns, or fails with its exception.</returns>
     public static Task Start(string name, Action body)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -16,7 +16,7 @@ internal static class LoopThread
                 body();
                 ended.SetResult();
             }
-#pragma warning disable CA1031 // Not swallowed: it becomes the outcome that the process awaits.
+#pragma warning disable CA1031 // The returned task rethrows the exception.
             catch (Exception e)
 #pragma warning restore CA1031
             {

@@ -19,7 +19,7 @@ internal static partial class ProcessResources
     public static void ReleaseMemory()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        _ = TrimNativeHeap(0); // OpenSSL's sessions
+        _ = TrimNativeHeap(0); // Frees the memory of closed OpenSSL sessions.
     }
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]

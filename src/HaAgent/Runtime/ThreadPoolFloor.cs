@@ -1,11 +1,13 @@
 namespace HaAgent.Runtime;
 
-/// <summary>Makes sure that work which blocks does not delay answers from the network.</summary>
+/// <summary>
+/// Raises the minimum size of the thread pool, so that blocking work does not delay network responses.
+/// </summary>
 /// <remarks>
-/// Above its minimum the pool adds only a thread or two a second. Hundreds of calls that block, such as file calls on a hung disk, would delay
-/// answers and renewals of the lease for minutes. Threads up to the minimum are started at once, and cost nothing before they are needed. If
-/// even more threads are blocked, no renewal is sent or answered. Then the loop, which needs no pool, fences when its lease runs out, and
-/// systemd replaces the process.
+/// Above its minimum, the pool adds only one or two threads per second. Hundreds of blocked calls, such as file
+/// operations on a hung disk, would delay lease renewals for minutes. Up to the minimum, threads are created on demand
+/// without delay. If even more threads block, renewals stop. The HA loop, which does not need the pool, then fences
+/// PostgreSQL before the lease expires, and systemd restarts the agent.
 /// </remarks>
 internal static class ThreadPoolFloor
 {

@@ -6,12 +6,13 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Scripts;
 
-/// <summary>
-/// Runs callbacks in the order of their events, one after the other. Reloads have a queue of their own: their callback does not begin while
-/// others run or wait, and no other callback waits for it.
-/// </summary>
-/// <remarks>If a script cannot be killed, all callbacks wait for its end. They run late, but are not lost.</remarks>
-/// <param name="kill">As in <see cref="Script"/>.</param>
+/// <summary>Runs callback scripts sequentially, in the order of their events.</summary>
+/// <param name="kill">See <see cref="Script"/>.</param>
+/// <remarks>
+/// <c>on_reload</c> has its own queue: it does not start while other callbacks are running or pending, and no other
+/// callback waits for it. If a script cannot be killed, the later callbacks wait until it exits, so they run late but
+/// are not lost.
+/// </remarks>
 internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
 {
     private readonly Script _script = new(clock, logger, kill);
@@ -31,7 +32,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
         {
             if (news.Kind == CallbackKind.OnReload)
             {
-                _waitingReload = entry ?? _waitingReload; // the one that waits will see this change too
+                _waitingReload = entry ?? _waitingReload; // One pending on_reload covers all earlier reloads.
                 _reloading ??= _waitingReload is null ? null : ReloadAsync();
                 return;
             }
@@ -41,7 +42,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                 Drop(waiting => waiting.News.TellsOfAPrimary);
             }
 
-            // If it ran after this callback, its role would say that the old state is back.
+            // The pending on_reload would run after this callback and report a role that the server no longer has.
             if (_waitingReload is { News: var reload } && (reload.Role == PostgresRole.Primary) != news.TellsOfAPrimary)
             {
                 ScriptLog.IsOver(logger, reload.ToString());
@@ -57,7 +58,10 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
         }
     }
 
-    /// <summary>Completes when all callbacks have run, or after <paramref name="patience"/>. Then it logs which ones have not.</summary>
+    /// <summary>
+    /// Waits until all callbacks except <c>on_reload</c> have run. After <paramref name="patience"/>, logs and discards
+    /// the pending ones.
+    /// </summary>
     public async Task EndAsync(TimeSpan patience)
     {
         Task told;
@@ -68,7 +72,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
 
         try
         {
-            await told.WaitAsync(patience, clock).ConfigureAwait(false);
+            await told.WaitAsync(patience, clock);
         }
         catch (TimeoutException)
         {
@@ -92,9 +96,10 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
         }
     }
 
-    /// <summary>Runs while there is something to tell.</summary>
+    /// <summary>Runs callbacks until the queue is empty.</summary>
     private async Task TellAsync()
     {
+        // Leave the caller's lock and the event loop thread.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (true)
         {
@@ -114,12 +119,13 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                 }
             }
 
-            await (entry is null ? _script.Ended : RunAsync(_script, entry)).ConfigureAwait(false);
+            await (entry is null ? _script.Ended : RunAsync(_script, entry));
         }
     }
 
     private async Task ReloadAsync()
     {
+        // Leave the caller's lock and the event loop thread.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (true)
         {
@@ -139,7 +145,8 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                 }
             }
 
-            await (before ?? RunAsync(_reload, entry!)).ConfigureAwait(false); // one of the two is there
+            // There is an entry whenever there is nothing to wait for.
+            await (before ?? RunAsync(_reload, entry!));
         }
     }
 

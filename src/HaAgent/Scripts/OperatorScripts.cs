@@ -5,7 +5,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Scripts;
 
-/// <summary>Runs the operator's programs: callbacks in their order, the others when the loop asks for them.</summary>
+/// <summary>
+/// Runs the scripts that the operator has configured. Callbacks are queued, and other scripts run when the HA loop
+/// requests them.
+/// </summary>
 internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOperatorScripts
 {
     private readonly CallbackQueue _callbacks = new(clock, logger);
@@ -19,8 +22,8 @@ internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOpe
         ImmutableArray<string> command,
         TimeSpan limit,
         CancellationToken calledOff
-    ) => _scripts.GetOrAdd(name, _ => new(clock, logger)).RunAsync(name, command, limit, calledOff);
+    ) => _scripts.GetOrAdd(name, _ => new Script(clock, logger)).RunAsync(name, command, limit, calledOff);
 
-    /// <summary>Completes when all callbacks were told, or after <paramref name="patience"/>.</summary>
+    /// <summary>Completes when all pending callbacks have run, or after <paramref name="patience"/>.</summary>
     public Task EndAsync(TimeSpan patience) => _callbacks.EndAsync(patience);
 }

@@ -6,33 +6,46 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Scripts;
 
-/// <summary>Runs one of the operator's programs. There is never a second run beside it, its time is limited, and its children end with it.</summary>
+/// <summary>
+/// Runs one operator script at a time, with a timeout. When the script is killed, its child processes are killed too.
+/// </summary>
+/// <param name="kill">
+/// Kills a process tree; null uses SIGKILL. Tests use it to simulate a process that cannot be killed.
+/// </param>
 /// <remarks>
-/// It writes to the agent's own output, so nothing has to be read from it, and a daemon that it leaves running does not block anything.
+/// The script inherits the agent's standard output and error. The agent has no pipe to read, so a daemon that the
+/// script leaves behind cannot block it.
 /// </remarks>
-/// <param name="kill">Ends a process and its children; null: by SIGKILL. Tests have one that cannot be killed.</param>
 internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
 {
     /// <summary>
-    /// A separate process looks for the program and executes it. On a dead mount this can take for ever. In this process it would block every
-    /// other start of a program, and the signals.
+    /// A shell locates and executes the script. That can hang on an unresponsive mount, and inside the agent it would
+    /// block signal handling and the start of every other process.
     /// </summary>
     private static readonly string[] Shell = ["-c", "exec \"$@\"", "sh"];
 
-    /// <summary>The longest that a timer can be set to.</summary>
+    /// <summary>The longest interval that a timer supports.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(int.MaxValue);
 
-    /// <summary>A process that was killed and is still there after this time will not end soon.</summary>
+    /// <summary>A killed process that still exists after this time is considered stuck.</summary>
     private static readonly TimeSpan DiesWithin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Completes when nothing is left of the last run, which may be long after it was killed.</summary>
+    /// <summary>Completes when the last run has exited, which may be long after it was killed.</summary>
     public Task Ended { get; private set; } = Task.CompletedTask;
 
-    /// <param name="name">For the log.</param>
-    /// <param name="command">Program and arguments.</param>
-    /// <param name="limit">Counted from its start. Before that it waits a few seconds for the end of an earlier run, and then fails.</param>
-    /// <returns>Done when it ended with exit code 0 within <paramref name="limit"/>; past that it is killed.</returns>
-    /// <exception cref="OperationCanceledException"><paramref name="calledOff"/> was signalled: it was killed, or never begun.</exception>
+    /// <summary>Runs the script and logs the result.</summary>
+    /// <param name="name">The name of the script in the log.</param>
+    /// <param name="command">The executable and its arguments.</param>
+    /// <param name="limit">
+    /// Measured from the start of the script. Before the start, the method waits a few seconds for a previous run to
+    /// exit, and fails if it does not.
+    /// </param>
+    /// <returns>
+    /// Success if the script exited with code 0 within <paramref name="limit"/>. After that time it is killed.
+    /// </returns>
+    /// <exception cref="OperationCanceledException">
+    /// <paramref name="calledOff"/> was canceled. The script was killed or never started.
+    /// </exception>
     public async Task<StepResult> RunAsync(
         string name,
         ImmutableArray<string> command,
@@ -41,8 +54,9 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
     )
     {
         var begun = clock.GetTimestamp();
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // a start takes time, and the caller has none
-        var result = await TryAsync(name, command, limit < Longest ? limit : Longest, calledOff).ConfigureAwait(false);
+        // Leave the event loop thread, which must not wait for a process to start.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var result = await TryAsync(name, command, limit < Longest ? limit : Longest, calledOff);
         var took = clock.GetElapsedTime(begun);
         if (result is null)
         {
@@ -54,7 +68,7 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
         return StepResult.Failed(result, took);
     }
 
-    /// <returns>Why it failed; null: it did not.</returns>
+    /// <returns>The reason for the failure; null on success.</returns>
     private async Task<string?> TryAsync(
         string name,
         ImmutableArray<string> command,
@@ -64,11 +78,11 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
     {
         try
         {
-            await Ended.WaitAsync(DiesWithin, clock, calledOff).ConfigureAwait(false);
+            await Ended.WaitAsync(DiesWithin, clock, calledOff);
         }
         catch (TimeoutException)
         {
-            return "its last run has not ended yet, though it was killed";
+            return "its previous run was killed but has not exited yet";
         }
 
         calledOff.ThrowIfCancellationRequested();
@@ -85,11 +99,11 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
         using var either = CancellationTokenSource.CreateLinkedTokenSource(calledOff, deadline.Token);
         try
         {
-            return Problem(await exit.WaitAsync(either.Token).ConfigureAwait(false));
+            return Problem(await exit.WaitAsync(either.Token));
         }
         catch (OperationCanceledException)
         {
-            // The caller cannot wait: it may be the loop that is about to fence.
+            // Do not kill on the thread that canceled. It may be the event loop thread, which is about to fence.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             Kill(name, running);
             Ended = FollowToTheEndAsync(name, pid, exit);
@@ -103,13 +117,13 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
         }
     }
 
-    /// <summary>What an exit code says; 126 and 127 are the shell's own where it cannot execute the program.</summary>
+    /// <summary>Returns null for success. The shell uses 126 and 127 when it cannot execute a command.</summary>
     private static string? Problem(int exitCode) =>
         exitCode switch
         {
             0 => null,
-            126 => "exit code 126: the program, or one that it calls, may not be executed",
-            127 => "exit code 127: the program, or one that it calls, is not there",
+            126 => "exit code 126: the script, or a command that it calls, is not executable",
+            127 => "exit code 127: the script, or a command that it calls, was not found",
             _ => $"exit code {exitCode}",
         };
 
@@ -150,7 +164,7 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
     {
         using (process)
         {
-            await process.WaitForExitAsync(CancellationToken.None).ConfigureAwait(false);
+            await process.WaitForExitAsync(CancellationToken.None);
             return process.ExitCode;
         }
     }
@@ -163,11 +177,12 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
         }
         catch (InvalidOperationException)
         {
-            // It has just ended by itself.
+            // The process has already exited.
         }
         catch (Exception e) when (e is Win32Exception or AggregateException)
         {
-            ScriptLog.NotAllKilled(logger, name, e.Message); // a child that belongs to another user, through sudo
+            // For example, a child process runs as another user through sudo.
+            ScriptLog.NotAllKilled(logger, name, e.Message);
         }
     }
 
@@ -175,12 +190,12 @@ internal sealed class Script(TimeProvider clock, ILogger logger, Action<Process>
     {
         try
         {
-            await ended.WaitAsync(DiesWithin, clock).ConfigureAwait(false);
+            await ended.WaitAsync(DiesWithin, clock);
         }
         catch (TimeoutException)
         {
             ScriptLog.CannotBeKilled(logger, name, pid);
-            await ended.ConfigureAwait(false);
+            await ended;
         }
     }
 }

@@ -1,12 +1,15 @@
 namespace HaAgent.Scripts;
 
-/// <summary>What became of the operator's scripts. 41xx. Never a command's words: they may hold secrets.</summary>
+/// <summary>
+/// Log messages about operator scripts. Event ids 41xx. Command lines are never logged, because they may contain
+/// secrets.
+/// </summary>
 internal static partial class ScriptLog
 {
-    [LoggerMessage(EventId = 4101, Level = LogLevel.Information, Message = "{Script} begins")]
+    [LoggerMessage(EventId = 4101, Level = LogLevel.Information, Message = "{Script} started")]
     public static partial void Begins(ILogger logger, string script);
 
-    [LoggerMessage(EventId = 4102, Level = LogLevel.Information, Message = "{Script} was done after {Took}")]
+    [LoggerMessage(EventId = 4102, Level = LogLevel.Information, Message = "{Script} succeeded after {Took}")]
     public static partial void Done(ILogger logger, string script, TimeSpan took);
 
     [LoggerMessage(EventId = 4103, Level = LogLevel.Warning, Message = "{Script} failed after {Took}: {Detail}")]
@@ -15,26 +18,25 @@ internal static partial class ScriptLog
     [LoggerMessage(
         EventId = 4104,
         Level = LogLevel.Error,
-        Message = "{Script} was killed and is still there (pid {Pid}): it may hang in the kernel, or be another user's. "
-            + "End it by hand: until then neither it nor a callback behind it is run"
+        Message = "{Script} was killed but has not exited (pid {Pid}): it may hang in the kernel or belong to another user. Terminate it by hand; until then, neither this script nor later callbacks can run"
     )]
     public static partial void CannotBeKilled(ILogger logger, string script, int pid);
 
     [LoggerMessage(
         EventId = 4105,
         Level = LogLevel.Warning,
-        Message = "{Callback} is not told any more: it was over before its turn came"
+        Message = "{Callback} was skipped: the state changed before it could run"
     )]
     public static partial void IsOver(ILogger logger, string callback);
 
     [LoggerMessage(
         EventId = 4106,
         Level = LogLevel.Warning,
-        Message = "The agent ends without having told: {Callbacks}. What runs by now runs on"
+        Message = "The agent is exiting without running these callbacks: {Callbacks}. A callback that has already started keeps running"
     )]
     public static partial void LeftUntold(ILogger logger, string callbacks);
 
-    [LoggerMessage(EventId = 4108, Level = LogLevel.Information, Message = "{Script} was called off and killed")]
+    [LoggerMessage(EventId = 4108, Level = LogLevel.Information, Message = "{Script} was canceled and killed")]
     public static partial void CalledOff(ILogger logger, string script);
 
     [LoggerMessage(

@@ -11,20 +11,24 @@ using HaAgent.Runtime;
 namespace HaAgent.Setup;
 
 /// <summary>
-/// <c>--generate-sample-config</c> and <c>--generate-config</c>: a first configuration file, out of nothing or from a server that runs here.
+/// Implements <c>--generate-sample-config</c> and <c>--generate-config</c>, which create an initial configuration file
+/// from defaults or from a running local server.
 /// </summary>
 internal static class GenerateCommand
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const int DefaultPostgresPort = 5432;
 
     /// <returns>The exit code.</returns>
-    /// <exception cref="ConfigurationException">The server cannot be asked, or the file cannot be written.</exception>
+    /// <exception cref="ConfigurationException">
+    /// The server cannot be queried, or the file cannot be written.
+    /// </exception>
     public static async Task<int> RunAsync(CommandLine line)
     {
         if (line.ConfigPath is { } taken && File.Exists(taken) && new FileInfo(taken).Length > 0)
         {
             throw new ConfigurationException(
-                $"{taken} is there already, and nothing is written over it. Name another file, or remove this one first."
+                $"{taken} already exists and will not be overwritten. Choose another file, or remove this one first."
             );
         }
 
@@ -59,7 +63,7 @@ internal static class GenerateCommand
     {
         var connection = LibpqSettings.Read(dsn, environment)
             ?? throw new ConfigurationException("Failed to parse DSN string");
-        var postgresql = root["postgresql"]!.AsObject(); // the template has these
+        var postgresql = root["postgresql"]!.AsObject(); // The template always has these sections.
         var authentication = postgresql["authentication"]!.AsObject();
         var superuser = authentication["superuser"]!.AsObject();
         if (!connection.ContainsKey("user"))
@@ -86,7 +90,7 @@ internal static class GenerateCommand
             root["scope"] = scope;
         }
 
-        // The password stays in its file.
+        // If the password is configured as a file, do not copy it into the configuration.
         if (!superuser.ContainsKey("password"))
         {
             connection.Remove("password");
@@ -99,12 +103,14 @@ internal static class GenerateCommand
 
         if (connection.GetValueOrDefault("host") is null or ['/', ..])
         {
-            postgresql["use_unix_socket"] = true; // as this connection was let in
+            postgresql["use_unix_socket"] = true; // This connection succeeded through a Unix socket.
         }
 
         var replication = authentication["replication"]!.AsObject();
         replication["username"] = server.ReplicationUser ?? replication["username"]?.DeepClone();
-        var address = ValueParsers.HostAndPort(ValueParsers.Text(postgresql["connect_address"]), 5432)?.Host
+        var address = ValueParsers
+            .HostAndPort(ValueParsers.Text(postgresql["connect_address"]), DefaultPostgresPort)
+            ?.Host
             ?? Placeholder.Text;
         postgresql["connect_address"] =
             (address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address)
@@ -112,7 +118,7 @@ internal static class GenerateCommand
             + server.Settings["port"];
     }
 
-    /// <summary>For its owner alone from the first byte on: it holds passwords.</summary>
+    /// <summary>Writes the file. It contains passwords, so its mode is 0600 before the first byte is written.</summary>
     private static void Write(string path, string text)
     {
         try
@@ -150,19 +156,20 @@ internal static class GenerateCommand
         }
 
         if (
-            ValueParsers.HostAndPort(ValueParsers.Text(root["postgresql"]?["listen"]), 5432) is var (hosts, _)
+            ValueParsers.HostAndPort(ValueParsers.Text(root["postgresql"]?["listen"]), DefaultPostgresPort)
+                is var (hosts, _)
             && hosts.Split(',').All(host => host is "localhost" or "127.0.0.1" or "::1")
         )
         {
             text.Append(
-                $"\nPostgreSQL listens on {hosts} only, where no other member reaches it: correct postgresql.listen."
+                $"\nPostgreSQL listens on {hosts} only, so other members cannot reach it: correct postgresql.listen."
             );
         }
 
         var argument = ShellWords.Quote(path);
         if (Environment.UserName == "root")
         {
-            text.Append("\nIt belongs to root. Give it to the user that the agent runs as, for example: ")
+            text.Append("\nThe file belongs to root. Make the user that runs the agent its owner, for example: ")
                 .Append($"chown postgres {argument}");
         }
 

@@ -2,10 +2,13 @@ using System.Text;
 
 namespace HaAgent.Setup;
 
-/// <summary>Asks for a password that is not to be seen. The question goes to standard error: the answer's use may go to standard output.</summary>
+/// <summary>
+/// Prompts for a password without echo. The prompt goes to standard error, because standard output may receive the
+/// generated configuration.
+/// </summary>
 internal static class PasswordPrompt
 {
-    /// <returns>Null at the end of the input; empty when there is none.</returns>
+    /// <returns>The password, which may be empty; null at the end of redirected input.</returns>
     public static string? Ask()
     {
         Console.Error.Write("Please enter the user password:");

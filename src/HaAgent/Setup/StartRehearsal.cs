@@ -11,18 +11,19 @@ using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
 
-/// <param name="Problems">What a start would refuse.</param>
-/// <param name="Warnings">What it would do differently from the file, with a message. Each begins with <c>warning:</c>.</param>
+/// <summary>The findings of <see cref="StartRehearsal"/>.</summary>
+/// <param name="Problems">Errors that would prevent a start.</param>
+/// <param name="Warnings">Settings that a start would adjust or ignore. Each line begins with <c>warning:</c>.</param>
 internal sealed record RehearsalResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings);
 
 /// <summary>
-/// Everything that would stop a start with this configuration although each value has a valid form: the second half of <c>--validate-config</c>.
-/// It uses the same code as a start, so the two always agree.
+/// The second stage of <c>--validate-config</c>. Finds errors that would prevent a start even though every value is
+/// well formed. It calls the same code as a real start, so the two always agree.
 /// </summary>
 internal static class StartRehearsal
 {
-    /// <param name="known">Lines that are there already: a setting is not reported twice.</param>
-    /// <param name="ignoreListenPort">The option <c>-i</c>.</param>
+    /// <param name="known">The errors of the first stage, so that no setting is reported twice.</param>
+    /// <param name="ignoreListenPort">The <c>-i</c> option.</param>
     public static async Task<RehearsalResult> RunAsync(
         LocalConfiguration local,
         ImmutableArray<string> known,
@@ -51,7 +52,7 @@ internal static class StartRehearsal
         ReadAll(local.Root, AgentOptions.ReadGuard, mistakes);
         if (HaSettingsReader.Read(dynamic: null, local.ToLocalSettings()) is HaSettingsReading.Rejected rejected)
         {
-            mistakes.Add(new(rejected.Problem));
+            mistakes.Add(new ConfigurationException(rejected.Problem));
         }
 
         var postgres = ReadAll(local.Root, root => PostgresOptions.Read(root, local.Scope, local.Name.Value), mistakes);
@@ -88,8 +89,11 @@ internal static class StartRehearsal
         return new(problems, warnings);
     }
 
-    /// <summary>Reads as a start would. A reader ends at its first mistake: that setting is taken out, and the rest read again.</summary>
-    /// <returns>What it comes to without the mistaken settings; nothing when it cannot be read without one of them.</returns>
+    /// <summary>
+    /// Calls <paramref name="read"/> repeatedly to collect all errors. A reader throws at its first error, so that
+    /// setting is removed before the next attempt.
+    /// </summary>
+    /// <returns>The result without the invalid settings; the default value if one of them is required.</returns>
     private static T? ReadAll<T>(JsonObject root, Func<JsonObject, T> read, List<ConfigurationException> mistakes)
     {
         var rest = root.DeepClone().AsObject();
@@ -102,7 +106,7 @@ internal static class StartRehearsal
             }
             catch (ConfigurationException mistake)
             {
-                // It is missing because it was taken out here, so that is no mistake of the operator.
+                // The setting is missing only because it was removed here, so do not report it.
                 if (
                     mistake.Setting is { } missing
                     && takenOut.Exists(setting =>

@@ -1,9 +1,10 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Rules;
+using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
 
-/// <summary><c>--validate-config</c>: every problem and every warning on a line of its own, or nothing. It starts nothing and changes nothing.</summary>
+/// <summary>Implements <c>--validate-config</c>. Prints one line per error or warning, and changes nothing.</summary>
 internal static class ValidateCommand
 {
     /// <returns>The exit code.</returns>
@@ -25,7 +26,7 @@ internal static class ValidateCommand
 
         if (lines.Length + rehearsal.Problems.Length > 0)
         {
-            return Program.ExitConfiguration;
+            return ExitCodes.ConfigurationError;
         }
 
         if (line.Print)

@@ -8,11 +8,12 @@ using Microsoft.Extensions.Hosting.Systemd;
 namespace HaAgent.Systemd;
 
 /// <summary>
-/// Tells systemd how the service is: datagrams to <c>$NOTIFY_SOCKET</c>. Without one it does nothing.
+/// Sends state notifications to systemd as datagrams to <c>$NOTIFY_SOCKET</c>. Does nothing if that variable is not
+/// set.
 /// </summary>
 /// <remarks>
-/// systemd documentation, "sd_notify". Unlike the framework's notifier, sending never blocks the loop and never throws, even when nobody
-/// listens. The path of the socket is stored here. So the variable can be removed from the environment, and PostgreSQL does not inherit it.
+/// See sd_notify(3). Unlike the notifier of .NET, this class never blocks and never throws, even if systemd is not
+/// listening. It stores the socket path, so the variable can be removed from the environment that PostgreSQL inherits.
 /// </remarks>
 internal sealed class SdNotify : IDisposable
 {
@@ -23,11 +24,10 @@ internal sealed class SdNotify : IDisposable
     private bool _isReadyOwed;
 
     /// <param name="notifySocket">
-    /// The value of <c>$NOTIFY_SOCKET</c>; a leading <c>@</c> names an abstract socket. Null or empty: none.
+    /// The value of <c>$NOTIFY_SOCKET</c>, where a leading <c>@</c> denotes an abstract socket. Null or empty disables
+    /// notifications.
     /// </param>
-    /// <param name="watchdogMicroseconds">
-    /// The value of <c>$WATCHDOG_USEC</c>; null when the unit asks for no watchdog.
-    /// </param>
+    /// <param name="watchdogMicroseconds">The value of <c>$WATCHDOG_USEC</c>; null if the unit has no watchdog.</param>
     public SdNotify(string? notifySocket, string? watchdogMicroseconds)
     {
         if (string.IsNullOrEmpty(notifySocket) || notifySocket[0] is not ('/' or '@'))
@@ -35,8 +35,8 @@ internal sealed class SdNotify : IDisposable
             return;
         }
 
-        _manager = new(notifySocket[0] == '@' ? "\0" + notifySocket[1..] : notifySocket);
-        _socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
+        _manager = new UnixDomainSocketEndPoint(notifySocket[0] == '@' ? "\0" + notifySocket[1..] : notifySocket);
+        _socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
         if (
             long.TryParse(watchdogMicroseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var microseconds)
             && microseconds > 0
@@ -46,22 +46,23 @@ internal sealed class SdNotify : IDisposable
         }
     }
 
-    /// <summary>From this process's environment.</summary>
     public static SdNotify FromEnvironment() =>
         new(Environment.GetEnvironmentVariable("NOTIFY_SOCKET"), Environment.GetEnvironmentVariable("WATCHDOG_USEC"));
 
     /// <summary>
-    /// How long the manager waits for <see cref="Watchdog"/> before it kills the agent; null: for ever.
+    /// How long systemd waits for <see cref="Watchdog"/> before it kills the agent; null if the unit has no watchdog.
     /// </summary>
     public TimeSpan? WatchdogInterval { get; }
 
     public bool IsEnabled => _socket is not null;
 
-    /// <summary>Ready or stopping, as the host finds; the line that <c>systemctl status</c> shows goes with it.</summary>
+    /// <summary>Sends a state of the .NET host together with the status line.</summary>
     public void Notify(ServiceState state) => SendWithStatus(state.ToString());
 
     /// <summary>Sets the line that <c>systemctl status</c> shows.</summary>
-    /// <param name="isToldNow">False: with the next <see cref="Ready"/> or <see cref="Stopping"/>.</param>
+    /// <param name="isToldNow">
+    /// If false, the line is sent with the next <see cref="Ready"/> or <see cref="Stopping"/>.
+    /// </param>
     public void Status(string status, bool isToldNow)
     {
         lock (_gate)
@@ -75,11 +76,13 @@ internal sealed class SdNotify : IDisposable
         }
     }
 
-    /// <returns>False when there is no service manager, or it did not accept the message. Then the next message repeats it.</returns>
+    /// <summary>Sends <c>READY=1</c>. If that fails, it is repeated with the next message.</summary>
+    /// <returns>False if systemd is absent or did not accept the message.</returns>
     public bool Ready() => SendWithStatus(ServiceState.Ready.ToString());
 
     /// <summary>
-    /// A reload begins; <see cref="Ready"/> ends it. Dated by CLOCK_MONOTONIC, as <c>Type=notify-reload</c> demands.
+    /// Reports the start of a reload, which <see cref="Ready"/> completes. Includes the CLOCK_MONOTONIC timestamp that
+    /// <c>Type=notify-reload</c> requires.
     /// </summary>
     public bool Reloading() =>
         Send(
@@ -89,7 +92,7 @@ internal sealed class SdNotify : IDisposable
             )
         );
 
-    /// <summary>The end takes this much longer from now on.</summary>
+    /// <summary>Reports the shutdown, and asks systemd to wait for <paramref name="longer"/> from now.</summary>
     public bool Stopping(TimeSpan longer) =>
         SendWithStatus(
             string.Create(
@@ -98,7 +101,7 @@ internal sealed class SdNotify : IDisposable
             )
         );
 
-    /// <summary>Once per completed turn of the loop, whatever the store answered.</summary>
+    /// <summary>Sends a watchdog keepalive. Called after every HA cycle, even if the DCS is unreachable.</summary>
     public bool Watchdog() => Send("WATCHDOG=1");
 
     public void Dispose() => _socket?.Dispose();
@@ -126,11 +129,12 @@ internal sealed class SdNotify : IDisposable
     {
         try
         {
-            return socket.SendTo(Encoding.UTF8.GetBytes(message), _manager!) > 0; // there with the socket
+            // The endpoint is set whenever the socket is.
+            return socket.SendTo(Encoding.UTF8.GetBytes(message), _manager!) > 0;
         }
         catch (SocketException)
         {
-            // Nobody listens, or its queue is full.
+            // systemd is not listening, or its queue is full.
             return false;
         }
     }

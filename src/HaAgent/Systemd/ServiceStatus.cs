@@ -2,10 +2,10 @@ using Microsoft.Extensions.Hosting.Systemd;
 
 namespace HaAgent.Systemd;
 
-/// <summary>What the service manager is told, and when. All members may be called from any thread.</summary>
+/// <summary>Decides which notifications systemd receives, and when. Thread-safe.</summary>
 /// <remarks>
-/// The service is ready after the first completed turn, and each turn is a sign of life, whatever the store answered. If the store is down, the
-/// manager must not give up on the agent or kill it.
+/// The service is ready after the first HA cycle, and every cycle sends a watchdog keepalive. Neither depends on the
+/// DCS, because systemd must not kill the agent during a DCS outage.
 /// </remarks>
 internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogger logger)
     : ISystemdNotifier,
@@ -21,12 +21,12 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
 
     public bool IsEnabled => manager.IsEnabled;
 
-    /// <summary>Completes with the first turn: then the manager is told that the service is ready.</summary>
+    /// <summary>Completes after the first cycle, when the service is reported as ready.</summary>
     public Task FirstTurn => _firstTurn.Task;
 
     /// <summary>
-    /// Passes on messages of the framework's host, except Ready: the host sends that for every agent that has begun, even one that refuses to
-    /// start.
+    /// Forwards the notifications of the .NET host, except Ready. The host sends Ready as soon as the process runs,
+    /// even if the agent then refuses to start.
     /// </summary>
     void ISystemdNotifier.Notify(ServiceState state)
     {
@@ -39,8 +39,9 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
         }
     }
 
-    /// <param name="status">What this node is and does, for people.</param>
-    /// <param name="nextWithin">The next turn comes within this time.</param>
+    /// <summary>Sends a watchdog keepalive and updates the status line.</summary>
+    /// <param name="status">The line that <c>systemctl status</c> shows.</param>
+    /// <param name="nextWithin">The longest expected time until the next cycle.</param>
     public void TurnCompleted(string status, TimeSpan nextWithin)
     {
         lock (_gate)
@@ -60,12 +61,12 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
             Judge(nextWithin);
             if (_firstTurn.TrySetResult())
             {
-                manager.Ready(); // if the manager does not accept it, the next turn sends it again
+                manager.Ready(); // If this fails, it is repeated with the next message.
             }
         }
     }
 
-    /// <summary>Before it is ready a service is starting, and that goes on: no manager reloads it then.</summary>
+    /// <summary>Reports a reload, unless the service is still starting or already stopping.</summary>
     public void ReloadBegins()
     {
         lock (_gate)
@@ -87,7 +88,7 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
         }
     }
 
-    /// <summary>The host tells the manager, with this sentence.</summary>
+    /// <summary>Sets the status line that accompanies the Stopping notification of the .NET host.</summary>
     public void Stopping(string status)
     {
         lock (_gate)
@@ -97,7 +98,7 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
         }
     }
 
-    /// <summary>The manager is not to lose patience within this time.</summary>
+    /// <summary>Asks systemd to wait for <paramref name="longer"/> from now before it kills the agent.</summary>
     public void StillStopping(string status, TimeSpan longer)
     {
         lock (_gate)
@@ -110,7 +111,9 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
 
     public void Dispose() => manager.Dispose();
 
-    /// <summary>With a watchdog interval that allows no late turn, healthy agents would be killed. Logged once for each interval.</summary>
+    /// <summary>
+    /// Warns if one late cycle would make systemd kill a healthy agent. Checks once per change of the interval.
+    /// </summary>
     private void Judge(TimeSpan nextWithin)
     {
         if (nextWithin == _judged)

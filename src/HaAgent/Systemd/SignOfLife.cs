@@ -1,14 +1,17 @@
 namespace HaAgent.Systemd;
 
-/// <summary>Tells systemd's watchdog that the agent lives: its loop runs, and its thread pool works.</summary>
+/// <summary>
+/// Sends keepalives to the systemd watchdog as long as both the HA loop and the thread pool are working. Not
+/// thread-safe.
+/// </summary>
+/// <param name="queue">Queues an action to the thread pool.</param>
 /// <remarks>
-/// The loop works without the pool, and ends writing in time. But a process whose pool stays full cannot reach the store any more and must be
-/// replaced. Called by one thread at a time.
+/// The HA loop fences in time even without the thread pool. But an agent whose pool stays starved cannot reach the DCS,
+/// so systemd must restart it.
 /// </remarks>
-/// <param name="queue">Has something done by the thread pool.</param>
 internal sealed class SignOfLife(SdNotify systemd, TimeProvider clock, Action<Action> queue)
 {
-    /// <summary>If the pool has started no work for this time, it does not work.</summary>
+    /// <summary>The pool is considered starved if a queued probe has not run within this time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private long _askedAt;
@@ -18,7 +21,6 @@ internal sealed class SignOfLife(SdNotify systemd, TimeProvider clock, Action<Ac
             ThreadPool.UnsafeQueueUserWorkItem(static todo => todo(), work, preferLocal: false)
         ) { }
 
-    /// <summary>Once per completed turn.</summary>
     public void LoopHasTurned()
     {
         var asked = Volatile.Read(ref _askedAt);

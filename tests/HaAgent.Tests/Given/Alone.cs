@@ -1,5 +1,7 @@
 namespace HaAgent.Tests.Given;
 
-/// <summary>Tests that measure, or that disturb others, or that others disturb. They run one by one, after all the rest.</summary>
+/// <summary>
+/// Tests that measure time or interfere with other tests. They run one at a time, after all other tests.
+/// </summary>
 [CollectionDefinition(DisableParallelization = true)]
 public class Alone;

@@ -3,7 +3,10 @@ using HaAgent.Runtime;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>The tests get as many threads as the agent has. Otherwise those that block keep the others from their sockets for seconds.</summary>
+/// <summary>
+/// Gives the tests the same minimum thread pool size as the agent. Otherwise tests that block would delay the socket
+/// I/O of other tests for seconds.
+/// </summary>
 internal static class EnoughThreads
 {
     [ModuleInitializer]

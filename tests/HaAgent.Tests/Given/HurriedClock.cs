@@ -1,6 +1,6 @@
 namespace HaAgent.Tests.Given;
 
-/// <summary>The system's clock, on which waits of <paramref name="longest"/> and more are over at once.</summary>
+/// <summary>The system clock, except that timers of <paramref name="longest"/> or more fire immediately.</summary>
 internal sealed class HurriedClock(TimeSpan longest) : TimeProvider
 {
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

@@ -1,6 +1,6 @@
 namespace HaAgent.Tests.Given;
 
-/// <summary>Stands still until a test moves it on.</summary>
+/// <summary>A clock that advances only when the test calls <see cref="Advance"/>.</summary>
 internal sealed class ManualClock : TimeProvider
 {
     private long _now = 1;

@@ -6,13 +6,13 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>Published statuses of healthy nodes; each test changes the one fact it is about.</summary>
+/// <summary>Builds the published status of a healthy node. Each test then changes only what it is about.</summary>
 internal static class Nodes
 {
     public static readonly NodeName Self = new("n1");
     public static readonly NodeName Other = new("n2");
 
-    /// <summary>Runs as primary and holds the lock.</summary>
+    /// <summary>A running primary that holds the leader lock.</summary>
     public static NodeStatus Primary(TimeProvider clock) =>
         Healthy(clock) with
         {
@@ -22,7 +22,7 @@ internal static class Nodes
             Cluster = Cluster(Self),
         };
 
-    /// <summary>Runs as a replica that streams from the leader.</summary>
+    /// <summary>A running replica that streams from the leader.</summary>
     public static NodeStatus Replica(TimeProvider clock) =>
         Healthy(clock) with
         {
@@ -71,14 +71,13 @@ internal static class Nodes
             150018
         );
 
-    /// <summary>The same node whose server does not answer.</summary>
     public static NodeStatus Unanswered(this NodeStatus node) =>
         node with
         {
             Postgres = node.Postgres with { Sql = new SqlReading.Unknown("no answer") },
         };
 
-    /// <summary>The same node a moment after the store has stopped answering.</summary>
+    /// <summary>The same node shortly after the DCS became unreachable.</summary>
     public static NodeStatus StoreSilent(this NodeStatus node, TimeProvider clock) =>
         node with
         {
@@ -107,6 +106,15 @@ internal static class Nodes
 
     public static NodeStatus WithConfig(this NodeStatus node, string json) =>
         node.WithCluster(c => c with { Config = new(json, new(7)) });
+
+    /// <summary>Makes this node a synchronous standby under the given <c>synchronous_mode</c>.</summary>
+    public static NodeStatus WithSyncMode(this NodeStatus node, string mode) =>
+        node.WithConfig($"{{\"synchronous_mode\":\"{mode}\"}}")
+            .WithCluster(cluster => cluster with { Sync = new(Other, 1, ["N1"], new(3)) });
+
+    /// <summary>Sets the tag <c>dc</c> to the given JSON value.</summary>
+    public static NodeStatus WithDatacenterTag(this NodeStatus node, string json) =>
+        node.WithSettings(settings => settings with { Tags = new() { Json = $"{{\"dc\":{json}}}" } });
 
     public static ClusterState Cluster(NodeName leader) =>
         ClusterState.Empty with

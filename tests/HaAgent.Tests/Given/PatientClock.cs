@@ -1,12 +1,15 @@
 namespace HaAgent.Tests.Given;
 
-/// <summary>Tells the system's time, but no time limit ends sooner than <see cref="Patience"/>.</summary>
-/// <remarks>On a busy machine a test can stand still for seconds. A short time limit of the product must not fail a test that is about something else.</remarks>
+/// <summary>The system clock, except that timeouts are extended to at least <see cref="Patience"/>.</summary>
+/// <remarks>
+/// On a busy machine a test can stall for seconds. A short timeout in the product must not fail a test that is about
+/// something else.
+/// </remarks>
 internal sealed class PatientClock : TimeProvider
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    /// <summary>Shorter waits are pauses, and no limits.</summary>
+    /// <summary>Shorter timers are delays rather than timeouts, and are not extended.</summary>
     private static readonly TimeSpan ShortestLimit = TimeSpan.FromMilliseconds(500);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

@@ -5,11 +5,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>The product's client for other members.</summary>
+/// <summary>Creates the agent's client for requests to other members.</summary>
 internal static class Peers
 {
-    /// <summary>One that does not give up when the machine is busy.</summary>
-    /// <param name="clock">What it waits for an answer by; null: a <see cref="PatientClock"/>.</param>
+    /// <summary>Creates a client with timeouts that are long enough for a busy machine.</summary>
+    /// <param name="clock">The clock for request timeouts; null uses a <see cref="PatientClock"/>.</param>
     public static PeersOverHttp Patient(
         CtlOptions? settings = null,
         ILoggerFactory? logs = null,

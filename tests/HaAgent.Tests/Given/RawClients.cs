@@ -4,7 +4,7 @@ using System.Text;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>Connections to a port on the loopback, from source addresses that the test chooses.</summary>
+/// <summary>Opens connections to a loopback port from source addresses that the test chooses.</summary>
 internal sealed class RawClients(int port) : IDisposable
 {
     public const string HealthCheck = "OPTIONS /primary HTTP/1.0\r\n\r\n";

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>The REST API on a free port of the loopback, and what it answers from.</summary>
+/// <summary>Runs the REST API on a free loopback port, with fakes for its dependencies.</summary>
 internal sealed class RunningApi : IAsyncDisposable
 {
     private readonly RestApi _api;
@@ -34,7 +34,7 @@ internal sealed class RunningApi : IAsyncDisposable
     public Mailbox Mailbox { get; }
     public int Port => _api.Addresses[0].Port;
 
-    /// <summary>The source address of the following requests; null: loopback.</summary>
+    /// <summary>The source address of later requests; null for loopback.</summary>
     public System.Net.IPAddress? Source { get; set; }
 
     public static RestApiOptions Options =>
@@ -45,7 +45,7 @@ internal sealed class RunningApi : IAsyncDisposable
             ConnectAddress = "127.0.0.1:0",
         };
 
-    /// <param name="clock">What the API waits by; null: the system's.</param>
+    /// <param name="clock">The clock of the API; null uses the system clock.</param>
     /// <param name="clientTimeout">How long a client may stall; null for the default.</param>
     public static async Task<RunningApi> StartAsync(
         NodeStatus? status = null,
@@ -67,33 +67,45 @@ internal sealed class RunningApi : IAsyncDisposable
         var store = new StoreInMemory { Cluster = status?.Cluster ?? Nodes.Cluster(Nodes.Self) };
         var server = new ServerThatAnswers(Clock);
         var mailbox = new Mailbox(Clock);
-        var inputs = new RestInputs(
-            Nodes.Self,
-            "demo",
-            board,
-            store,
-            server,
-            mailbox,
-            clock ?? Clock,
-            logs ?? NullLoggerFactory.Instance,
-            () => queued,
-            () => lost
-        )
+        var inputs = CreateDependencies(logs ?? NullLoggerFactory.Instance) with
         {
+            Board = board,
+            Dcs = store,
+            Postgres = server,
+            Mailbox = mailbox,
+            Clock = clock ?? Clock,
+            LogQueueLength = () => queued,
+            LogRecordsLost = () => lost,
             ClientTimeout = clientTimeout ?? HttpListener.DefaultClientTimeout,
             Catalog = () => catalog,
         };
         var api = await RestApi.StartAsync(inputs, options ?? Options, TestContext.Current.CancellationToken);
-        return new(api, board, store, server, mailbox);
+        return new RunningApi(api, board, store, server, mailbox);
     }
+
+    /// <summary>Creates the dependencies of an agent that has not published a status yet.</summary>
+    public static RestInputs CreateDependencies(ILoggerFactory logs) =>
+        new()
+        {
+            Name = Nodes.Self,
+            Scope = "demo",
+            Board = new StatusBoard(),
+            Dcs = new StoreInMemory(),
+            Postgres = new ServerThatAnswers(Clock),
+            Mailbox = new Mailbox(Clock),
+            Clock = Clock,
+            Logs = logs,
+            LogQueueLength = () => 0,
+            LogRecordsLost = () => 0,
+        };
 
     public ValueTask DisposeAsync() => _api.DisposeAsync();
 
-    /// <summary>The request that was left for the loop first.</summary>
+    /// <summary>Waits until a request is queued for the HA loop, and returns the oldest one.</summary>
     public async Task<Ticket> TicketAsync()
     {
         await Eventually.HoldsAsync(
-            "a request in the mailbox",
+            "a request to be queued",
             TimeSpan.FromSeconds(20),
             () => Mailbox.Open().Length > 0,
             TestContext.Current.CancellationToken
@@ -101,7 +113,7 @@ internal sealed class RunningApi : IAsyncDisposable
         return Mailbox.Open()[0];
     }
 
-    /// <summary>Sends bytes as they are and reads until the server closes.</summary>
+    /// <summary>Sends the text unchanged, and reads until the server closes the connection.</summary>
     public async Task<RawAnswer> SendRawAsync(string request)
     {
         using var socket = await ConnectAsync();
@@ -109,7 +121,7 @@ internal sealed class RunningApi : IAsyncDisposable
         return await ReadToEndAsync(socket);
     }
 
-    /// <summary>An HTTP/1.0 request, as load balancers send it by default.</summary>
+    /// <summary>Sends an HTTP/1.0 request, which is the default of load balancers.</summary>
     public Task<RawAnswer> AskAsync(string method, string target) =>
         SendRawAsync($"{method} {target} HTTP/1.0\r\n\r\n");
 
@@ -150,15 +162,15 @@ internal sealed class RunningApi : IAsyncDisposable
     }
 }
 
-/// <summary>An answer as it came over the wire.</summary>
+/// <summary>An HTTP response exactly as it was received.</summary>
 internal sealed record RawAnswer(string StatusLine, int Code, IReadOnlyList<string> Headers, string Body)
 {
     public static RawAnswer From(string text)
     {
         var end = text.IndexOf("\r\n\r\n", StringComparison.Ordinal);
-        Assert.True(end > 0, $"not an answer: '{text}'");
+        Assert.True(end > 0, $"not an HTTP response: '{text}'");
         var lines = text[..end].Split("\r\n");
-        return new(
+        return new RawAnswer(
             lines[0],
             int.Parse(lines[0].Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture),
             lines[1..],

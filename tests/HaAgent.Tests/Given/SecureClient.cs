@@ -6,7 +6,9 @@ using System.Text;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>A client of the API under TLS that trusts anybody and may show a certificate.</summary>
+/// <summary>
+/// A TLS client for the REST API. It accepts any server certificate and can present a client certificate.
+/// </summary>
 internal sealed class SecureClient : IAsyncDisposable
 {
     private readonly Socket _socket;
@@ -14,7 +16,8 @@ internal sealed class SecureClient : IAsyncDisposable
 
     private SecureClient(Socket socket, SslStream stream) => (_socket, _stream) = (socket, stream);
 
-    public string ServerSerial => ((X509Certificate2)_stream.RemoteCertificate!).SerialNumber; // the handshake is over
+    // The handshake is complete.
+    public string ServerSerial => ((X509Certificate2)_stream.RemoteCertificate!).SerialNumber;
 
     public static async Task<SecureClient> ConnectAsync(RunningApi api, X509Certificate2? certificate = null)
     {
@@ -36,10 +39,10 @@ internal sealed class SecureClient : IAsyncDisposable
             },
             TestContext.Current.CancellationToken
         );
-        return new(socket, stream);
+        return new SecureClient(socket, stream);
     }
 
-    /// <summary>One request on a connection of its own. Null: there was no connection to be had.</summary>
+    /// <summary>Sends one request on a new connection. Returns null if the server rejected the connection.</summary>
     public static async Task<RawAnswer?> AskAsync(RunningApi api, string request, X509Certificate2? certificate = null)
     {
         try
@@ -58,17 +61,19 @@ internal sealed class SecureClient : IAsyncDisposable
     public ValueTask SendAsync(string request) =>
         _stream.WriteAsync(Encoding.Latin1.GetBytes(request), TestContext.Current.CancellationToken);
 
-    /// <summary>A record of application data that no key opens, past the own encryption.</summary>
+    /// <summary>Bypasses encryption to send an application data record that cannot be decrypted.</summary>
     public async Task SendGarbledAsync()
     {
         byte[] record = [23, 3, 3, 0, 32, .. new byte[32]];
         await _socket.SendAsync(record, TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Until the server closes.</summary>
+    /// <summary>Reads until the server closes the connection.</summary>
     public async Task<RawAnswer> ReadToEndAsync() => RawAnswer.From(await ReadTextAsync());
 
-    /// <summary>One answer on a connection that may stay open.</summary>
+    /// <summary>
+    /// Reads until the received text ends with <paramref name="end"/>, for a connection that stays open.
+    /// </summary>
     public async Task<string> ReadAsync(string end)
     {
         var text = new StringBuilder();

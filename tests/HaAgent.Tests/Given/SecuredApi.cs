@@ -28,7 +28,7 @@ internal static class SecuredApi
     }
 
     /// <param name="restapi">Keys of the <c>restapi</c> section, in YAML flow style.</param>
-    /// <param name="more">Other sections.</param>
+    /// <param name="more">Further YAML sections.</param>
     public static RestApiOptions Options(string restapi = "", string more = "") =>
         RestApiOptions.Read(
             (JsonObject)Yaml11.Parse($"restapi: {{listen: '127.0.0.1:0', {restapi}}}\n{more}", "test")!

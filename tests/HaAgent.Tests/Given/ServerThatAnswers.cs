@@ -5,7 +5,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>A PostgreSQL of which only the probe is asked; it can hang.</summary>
+/// <summary>A fake PostgreSQL server that supports only the probe, and can simulate a hang.</summary>
 internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 {
     private int _running;
@@ -15,7 +15,7 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 
     public bool IsReplica { get; set; }
 
-    /// <summary>Answers with what it measured before it was asked, as no probe may.</summary>
+    /// <summary>Returns a reading that predates the request, which a real probe must never do.</summary>
     public bool AnswersFromThePast { get; set; }
     public int Probes { get; private set; }
     public int MostAtOnce { get; private set; }
@@ -138,5 +138,5 @@ internal sealed class ServerThatAnswers(TimeProvider clock) : IPostgresServer
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop) => throw NotAsked();
 
-    private static NotSupportedException NotAsked() => new("The REST API only looks.");
+    private static NotSupportedException NotAsked() => new("The REST API must only probe PostgreSQL.");
 }

@@ -8,7 +8,7 @@ using Serilog.Formatting;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>A place for the log that can be stuck.</summary>
+/// <summary>A log sink that records its lines, and that a test can block or make fail.</summary>
 internal sealed class SinkWithAGate : ILogEventSink, IDisposable
 {
     private readonly ManualResetEventSlim _gate = new(true);
@@ -18,10 +18,10 @@ internal sealed class SinkWithAGate : ILogEventSink, IDisposable
 
     public ConcurrentQueue<string> Lines { get; } = [];
 
-    /// <summary>Lines that it does not take.</summary>
+    /// <summary>Selects the lines for which writing throws.</summary>
     public Predicate<string> Refuses { get; set; } = _ => false;
 
-    /// <summary>A log whose lines go here.</summary>
+    /// <summary>Creates a log that writes to this sink.</summary>
     public AgentLog Log(LogOptions options, TimeProvider? clock = null) =>
         new(options, clock ?? TimeProvider.System, (_, format) => As(format));
 
@@ -36,10 +36,11 @@ internal sealed class SinkWithAGate : ILogEventSink, IDisposable
     public void Open() => _gate.Set();
 
     public void WaitUntilStuck() =>
-        Assert.True(_stuck.Wait(TimeSpan.FromSeconds(20)), "waited for the writer to reach the sink");
+        Assert.True(_stuck.Wait(TimeSpan.FromSeconds(20)), "timed out waiting for the writer to reach the sink");
 
-    /// <summary>Until the log that wrote here has written its last line.</summary>
-    public void WaitUntilEnded() => Assert.True(_ended.Wait(TimeSpan.FromSeconds(20)), "waited for the log to end");
+    /// <summary>Waits until the pipeline has written its last line and disposed this sink.</summary>
+    public void WaitUntilEnded() =>
+        Assert.True(_ended.Wait(TimeSpan.FromSeconds(20)), "timed out waiting for the log to close");
 
     public void Dispose() => _ended.Set();
 
@@ -52,7 +53,7 @@ internal sealed class SinkWithAGate : ILogEventSink, IDisposable
         }
 
         using var line = new StringWriter(CultureInfo.InvariantCulture);
-        _format!.Format(logEvent, line); // given with the log
+        _format!.Format(logEvent, line); // Set when the log was created.
         var text = line.ToString().TrimEnd('\n');
         if (Refuses(text))
         {

@@ -3,7 +3,7 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>A store that lives in this process: for what the REST API promises about its own part.</summary>
+/// <summary>An in-memory DCS with only the operations that the REST API uses.</summary>
 internal sealed class StoreInMemory : IDcs
 {
     private readonly Lock _gate = new();
@@ -12,10 +12,10 @@ internal sealed class StoreInMemory : IDcs
 
     public bool IsSilent { get; set; }
 
-    /// <summary>The next write finds that somebody else was faster.</summary>
+    /// <summary>Makes writes fail as if another client had changed the key first.</summary>
     public bool ChangesUnderneath { get; set; }
 
-    /// <summary>Writes get no answer.</summary>
+    /// <summary>Makes the outcome of writes unknown.</summary>
     public bool SwallowsWrites { get; set; }
     public List<(DcsRecord Record, string Value, DcsVersion? Expected)> Writes { get; } = [];
 
@@ -46,7 +46,7 @@ internal sealed class StoreInMemory : IDcs
 
     public void HoldConfig(string json) => Cluster = Cluster with { Config = new(json, new(++_version)) };
 
-    /// <summary>The first picture comes when this has completed.</summary>
+    /// <summary><see cref="ReadAsync"/> waits for this task, which simulates a slow first read.</summary>
     public Task Opens { get; init; } = Task.CompletedTask;
 
     public async Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop)
@@ -138,5 +138,5 @@ internal sealed class StoreInMemory : IDcs
 
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout) => throw NotAsked();
 
-    private static NotSupportedException NotAsked() => new("The REST API has no business with the lease.");
+    private static NotSupportedException NotAsked() => new("The REST API must not call this DCS operation.");
 }

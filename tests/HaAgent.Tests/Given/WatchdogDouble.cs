@@ -3,7 +3,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>A named pipe in place of a watchdog device, and its reader.</summary>
+/// <summary>A named pipe that stands in for a watchdog device.</summary>
 internal sealed class WatchdogDouble : IDisposable
 {
     private readonly TempFolder _folder = TempFolder.Create("watchdog");
@@ -18,7 +18,10 @@ internal sealed class WatchdogDouble : IDisposable
 
     public string Path { get; }
 
-    /// <summary>What the device was told since the last question: <c>Ctimeout=24</c> and a line break for a time, <c>1</c> for food, <c>V</c> for its stop.</summary>
+    /// <summary>
+    /// Returns the commands since the last call: <c>Ctimeout=24</c> and a line break sets the timeout, <c>1</c> is a
+    /// keepalive, and <c>V</c> stops the device.
+    /// </summary>
     public string Told() => _pipe.ReadAll();
 
     public void Dispose()

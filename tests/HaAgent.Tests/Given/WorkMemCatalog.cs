@@ -3,7 +3,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>A catalog that rules out only a <c>work_mem</c> that is not a size.</summary>
+/// <summary>A parameter catalog that accepts everything except a <c>work_mem</c> that is not a size.</summary>
 internal sealed class WorkMemCatalog : IParameterCatalog
 {
     public bool Contains(string name) => true;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Given;
 
-/// <summary>What was logged, as an operator reads it.</summary>
+/// <summary>A logger that keeps the formatted messages for assertions.</summary>
 internal sealed class WrittenLog : ILoggerFactory, ILogger
 {
     private readonly ConcurrentQueue<(LogLevel Level, string Text, Exception? Exception)> _lines = new();
@@ -31,6 +31,6 @@ internal sealed class WrittenLog : ILoggerFactory, ILogger
 
     public void Dispose()
     {
-        // Nothing is held.
+        // There is nothing to release.
     }
 }

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Guarding;
 
-/// <summary>With a named pipe in place of the device, and a clock that the tests move.</summary>
+/// <summary>Tests the watchdog with a named pipe instead of a device, and with a manual clock.</summary>
 public sealed class A_watchdog_device : IDisposable
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
@@ -28,7 +28,7 @@ public sealed class A_watchdog_device : IDisposable
     {
         using var watchdog = Create(Required);
         Assert.False(watchdog.IsActive);
-        Assert.Equal("", _device.Told()); // to open a device starts it
+        Assert.Equal("", _device.Told()); // Opening the device would start its timer.
 
         Assert.True(watchdog.Watch(LeaseFrom(Now)));
         Assert.True(watchdog.IsActive);
@@ -43,7 +43,9 @@ public sealed class A_watchdog_device : IDisposable
         Assert.Equal("Ctimeout=23\n1", _device.Told());
     }
 
-    /// <summary>The classic mistake: a whole timeout from the answer on, although the lease runs since the question.</summary>
+    /// <summary>
+    /// The lease runs from when the renewal was sent. Counting the full timeout from the response would be unsafe.
+    /// </summary>
     [Fact]
     public void Gets_less_when_the_answer_of_the_store_took_long()
     {
@@ -98,7 +100,7 @@ public sealed class A_watchdog_device : IDisposable
     {
         using var watchdog = Create(Required, isLeftRunning: true);
         watchdog.Feed();
-        Assert.Equal("", _device.Told()); // nobody has said yet what runs here
+        Assert.Equal("", _device.Told()); // It is not known yet whether a server is running.
         watchdog.Release();
         watchdog.Feed();
         Assert.Equal("V", _device.Told());
@@ -135,7 +137,7 @@ public sealed class A_watchdog_device : IDisposable
         using var watchdog = Create(Required, open: options => new MinutesOnly(options.Device));
         Assert.False(watchdog.Watch(LeaseFrom(Now)));
         Assert.Equal("V", _device.Told());
-        Assert.Equal($"{_device.Path} cannot be told to reset this host after 24 s", watchdog.Problem);
+        Assert.Equal($"{_device.Path} cannot be set to reset this host after 24 s", watchdog.Problem);
 
         Assert.False(watchdog.Watch(LeaseFrom(Now)));
         Assert.Equal("", _device.Told());
@@ -173,7 +175,7 @@ public sealed class A_watchdog_device : IDisposable
 
     private static Instant LeaseFrom(Instant sent) => LeaseTimes.From(sent, Ttl).LeaseEnd;
 
-    /// <summary>Its thread does not run: the tests say when it is fed.</summary>
+    /// <summary>Does not start the keepalive thread, so the tests control when the device is updated.</summary>
     private Watchdog Create(
         WatchdogOptions options,
         bool isLeftRunning = false,

@@ -8,13 +8,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Guarding;
 
-/// <summary>The device is fed from the same deadline as the lease guard, at the same moments.</summary>
+/// <summary>The watchdog device is armed and disarmed together with the deadline record of the lease guard.</summary>
 public sealed class The_guards_word_and_the_watchdog : IDisposable
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    private readonly TempFolder _folder = TempFolder.Create("word");
+    private readonly TempFolder _folder = TempFolder.Create("deadline");
     private readonly WatchdogDouble _device = new();
 
     private static Instant Now => Instant.Now(BoottimeTimeProvider.Instance);
@@ -32,7 +32,7 @@ public sealed class The_guards_word_and_the_watchdog : IDisposable
         Assert.True(guard.TryArm(Now + Ttl - TimeSpan.FromSeconds(1), Now + Ttl, leaseId: 7));
         Assert.True(guard.Latest.IsHostWatched);
         Assert.StartsWith("Ctimeout=1", _device.Told(), StringComparison.Ordinal);
-        await IsToldAsync("Ctimeout=1"); // less, by its thread
+        await IsToldAsync("Ctimeout=1"); // The keepalive thread shortens the timeout.
 
         Assert.True(guard.TryDisarm(onlyIfNothingRuns: false));
         await IsToldAsync("V");
@@ -53,7 +53,7 @@ public sealed class The_guards_word_and_the_watchdog : IDisposable
     }
 
     private Task IsToldAsync(string word) =>
-        Eventually.HoldsAsync($"the device is told {word}", Patience, () =>
+        Eventually.HoldsAsync($"the device receives {word}", Patience, () =>
             _device.Told().Contains(word, StringComparison.Ordinal)
         );
 

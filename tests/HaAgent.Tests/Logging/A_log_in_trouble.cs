@@ -27,7 +27,7 @@ public class A_log_in_trouble
         Assert.False(log.Close(TimeSpan.FromMilliseconds(50)));
         if (directory is null)
         {
-            Assert.Empty(second.Lines); // it is the same file: two threads would write over each other's lines
+            Assert.Empty(second.Lines); // Both pipelines use the same file, so the second must wait.
         }
 
         first.Open();

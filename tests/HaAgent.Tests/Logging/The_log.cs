@@ -28,7 +28,7 @@ public class The_log
         }
 
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"slowest of 1000 calls beside a stuck sink: {slowest.TotalMilliseconds:0.000} ms"
+            $"slowest of 1000 calls with a blocked sink: {slowest.TotalMilliseconds:0.000} ms"
         );
         Assert.Equal((10, 990), (log.QueueLength, log.RecordsLost));
         Assert.False(log.Close(TimeSpan.FromMilliseconds(50)));
@@ -52,9 +52,9 @@ public class The_log
         logger.LogInformation("0");
         sink.WaitUntilStuck();
         log.Apply(new() { MaxQueueSize = 3 });
-        logger.LogInformation("in hand, until the line before it is written");
+        logger.LogInformation("dequeued, and waiting for the previous pipeline");
         await Eventually.HoldsAsync(
-            "it is in hand",
+            "the record to be dequeued",
             TimeSpan.FromSeconds(20),
             () => log.QueueLength == 0,
             TestContext.Current.CancellationToken

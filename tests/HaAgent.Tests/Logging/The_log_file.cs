@@ -56,7 +56,7 @@ public sealed class The_log_file : IDisposable
         Open(new());
         Say("a");
         await WaitForAsync("a");
-        File.WriteAllText(Path, ""); // logrotate's copytruncate
+        File.WriteAllText(Path, ""); // Simulates logrotate's copytruncate.
         Say("b");
         await WaitForAsync("b");
         File.Move(Path, Path + ".old");
@@ -73,7 +73,7 @@ public sealed class The_log_file : IDisposable
         Say("a");
         Say("b");
         await Eventually.HoldsAsync(
-            "both are counted",
+            "both records to be counted as lost",
             Soon,
             () => _log!.RecordsLost == 2,
             TestContext.Current.CancellationToken
@@ -111,7 +111,7 @@ public sealed class The_log_file : IDisposable
         Say(new string('a', 59));
         Say(new string('b', 59));
         await Eventually.HoldsAsync(
-            "it says so",
+            "the warning to be written",
             Soon,
             () => Lines is [_, _, _],
             TestContext.Current.CancellationToken
@@ -119,7 +119,7 @@ public sealed class The_log_file : IDisposable
         Assert.Contains("patroni.log cannot be rotated", Lines[2], StringComparison.Ordinal);
         Say(new string('c', 59));
         await Eventually.HoldsAsync(
-            "it goes on",
+            "the next line to be written",
             Soon,
             () => Lines is [_, _, _, _],
             TestContext.Current.CancellationToken
@@ -138,11 +138,11 @@ public sealed class The_log_file : IDisposable
     public async Task That_hangs_holds_up_neither_the_start_nor_the_next_log()
     {
         var hung = _folder.Subfolder("hung");
-        Fifo.Create(System.IO.Path.Join(hung, "patroni.log")); // opening it waits for a reader, and there is none
+        Fifo.Create(System.IO.Path.Join(hung, "patroni.log")); // Opening a FIFO without a reader blocks.
         var options = Open(new() { Directory = hung, MaxQueueSize = 2 });
         Say("lost in the file that hangs");
         await Eventually.HoldsAsync(
-            "it hangs",
+            "the writer to block",
             Soon,
             () => _log!.QueueLength == 0,
             TestContext.Current.CancellationToken
@@ -173,7 +173,7 @@ public sealed class The_log_file : IDisposable
 
     private Task WaitForAsync(params string[] lines) =>
         Eventually.HoldsAsync(
-            $"the file says {string.Join(", ", lines)}",
+            $"the file contains {string.Join(", ", lines)}",
             Soon,
             () => Lines.SequenceEqual(lines),
             TestContext.Current.CancellationToken

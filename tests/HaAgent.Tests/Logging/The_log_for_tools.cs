@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Logging;
 
-/// <summary><c>log.type: json</c></summary>
+/// <summary>Tests <c>log.type: json</c>.</summary>
 public class The_log_for_tools
 {
     private static readonly string At = $"{new FixedClock().GetUtcNow().ToLocalTime():yyyy-MM-dd HH:mm:ss},042";
@@ -14,9 +14,8 @@ public class The_log_for_tools
     [Fact]
     public void Has_the_event_and_the_values_behind_its_sentence_in_fields_of_their_own() =>
         Assert.Equal(
-            $$"""
-            {"asctime": "{{At}}", "levelname": "INFO", "message": "promoted after 00:00:02.5000000 (rule R50)", "took": 2.5, "rule_id": "R50", "event_id": 2001}
-            """,
+            $$"""{"asctime": "{{At}}", "levelname": "INFO", "message": "promoted after 00:00:02.5000000 (rule R50)","""
+                + """ "took": 2.5, "rule_id": "R50", "event_id": 2001}""",
             Written(new() { IsJson = true }, logger =>
                 logger.LogInformation(
                     new EventId(2001),

@@ -17,8 +17,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Tests.Records;
 
 /// <summary>
-/// One member of the cluster a (the leader), b and c. It parses the keys as the agent does, runs the decision and
-/// upkeep code on them without any exception handler, and writes back what that code asks for.
+/// One member of a cluster with the leader <c>a</c> and the replicas <c>b</c> and <c>c</c>. It parses DCS keys as the
+/// agent does, runs the rules and the housekeeping on them without an exception handler, and applies the resulting
+/// writes.
 /// </summary>
 internal sealed class NodeWithRecords
 {
@@ -38,11 +39,17 @@ internal sealed class NodeWithRecords
     private long _revision;
     private PostgresReading? _stopped;
 
-    /// <param name="self">The node a runs as the primary, the others as replicas.</param>
-    /// <param name="isRunning">False: the agent has not seen the healthy cluster.</param>
+    /// <param name="self">The member to simulate. <c>a</c> runs as the primary, and the others as replicas.</param>
+    /// <param name="isRunning">False simulates a new agent that has never seen the healthy cluster.</param>
     public NodeWithRecords(string self, SyncMode mode = SyncMode.Off, bool failsafe = false, bool isRunning = true)
     {
-        _identity = new(new(self), "demo", $"postgres://{self}:5432/postgres", $"http://{self}:8008/patroni", null);
+        _identity = new NodeIdentity(
+            new NodeName(self),
+            "demo",
+            $"postgres://{self}:5432/postgres",
+            $"http://{self}:8008/patroni",
+            null
+        );
         _settings = HaSettings.Default with
         {
             Sync = new(mode, false, 1, null),
@@ -74,13 +81,13 @@ internal sealed class NodeWithRecords
 
     public ClusterState Cluster { get; private set; } = ClusterState.Empty;
 
-    public NodeView View { get; private set; } = null!; // set by the first decision
+    public NodeView View { get; private set; } = null!; // Set by the first decision.
 
-    /// <summary>What each other replica answers to a poll.</summary>
+    /// <summary>The response of every other replica to a poll.</summary>
     public PeerAnswer Answer { get; set; } =
         new PeerAnswer.Answered(true, Lsn, new(1), Tags.None, false, "running", "replica");
 
-    /// <summary>False once the leader is lost: its WAL no longer arrives.</summary>
+    /// <summary>False after the leader is lost, because no more WAL arrives.</summary>
     private bool IsStreaming { get; set; } = true;
 
     private NodeName Self => _identity.Name;
@@ -93,7 +100,7 @@ internal sealed class NodeWithRecords
         return this;
     }
 
-    /// <summary>The lease of a expires.</summary>
+    /// <summary>Simulates the expiry of the leader's lease.</summary>
     public NodeWithRecords LoseLeader()
     {
         _keys.Remove("leader");
@@ -109,7 +116,7 @@ internal sealed class NodeWithRecords
         return this;
     }
 
-    /// <summary>PostgreSQL is down from now on.</summary>
+    /// <summary>Stops PostgreSQL, and optionally empties its data directory.</summary>
     public NodeWithRecords Stop(bool losesData)
     {
         var directory =
@@ -123,7 +130,10 @@ internal sealed class NodeWithRecords
         return this;
     }
 
-    /// <summary>Runs turns, and carries out polls, races and writes, until a decision is of another kind.</summary>
+    /// <summary>
+    /// Runs iterations, and executes peer polls, lock acquisitions and DCS writes. Returns the first decision of any
+    /// other kind.
+    /// </summary>
     public Decision Settle()
     {
         for (var turn = 0; turn < 16; turn++)
@@ -135,10 +145,10 @@ internal sealed class NodeWithRecords
             }
         }
 
-        throw new InvalidOperationException($"The node does not settle: {Decide()}");
+        throw new InvalidOperationException($"The node did not reach a stable decision: {Decide()}");
     }
 
-    /// <summary>Writes the records that the upkeep after the last decision asks for.</summary>
+    /// <summary>Writes the records that housekeeping requests after the last decision.</summary>
     public void RunUpkeep()
     {
         _warnings.Look(View);
@@ -160,7 +170,7 @@ internal sealed class NodeWithRecords
         }
     }
 
-    /// <summary>Renders the REST documents, and checks that those in JSON can be read.</summary>
+    /// <summary>Renders the REST documents, checks that the JSON documents parse, and returns the metrics.</summary>
     public string RenderDocuments()
     {
         var board = new StatusBoard();
@@ -256,7 +266,7 @@ internal sealed class NodeWithRecords
         }
     }
 
-    /// <summary>Whatever the node has read, it must not write a record that is unreadable.</summary>
+    /// <summary>Whatever the node has read, every record that it writes must be readable.</summary>
     private void Write(string key, string value)
     {
         Put(key, value);

@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Records;
 
-/// <summary>Generated DCS records go through the parser, the rules, the upkeep and the REST documents.</summary>
+/// <summary>
+/// Passes generated DCS records through the parser, the rules, the housekeeping and the REST documents.
+/// </summary>
 public class RecordFuzzTests
 {
     private static readonly Gen<(SyncMode Mode, bool Failsafe, (string Key, string Value)[] Records)> Inputs =
@@ -91,7 +93,7 @@ public class RecordFuzzTests
     private static NodeWithRecords Put(NodeWithRecords node, (string Key, string Value)[] records) =>
         records.Aggregate(node, (changed, record) => changed.Put(record.Key, record.Value));
 
-    /// <summary>A readable record may be false, and is then rightly acted on.</summary>
+    /// <summary>A readable record may have wrong content, and the node is then right to act on it.</summary>
     private static bool AreAllUnreadable(NodeWithRecords node, (string Key, string Value)[] records) =>
         records.All(record =>
             node.Log.Of(LogLevel.Warning)

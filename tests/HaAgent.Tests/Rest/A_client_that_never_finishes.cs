@@ -20,9 +20,9 @@ public class A_client_that_never_finishes
         using var client = await api.ConnectAsync();
         await client.SendAsync(Encoding.ASCII.GetBytes(said));
         await EndOfAsync(client);
-        Assert.True(RunningApi.Clock.GetElapsedTime(began) > Patience / 2, "it was not given time");
+        Assert.True(RunningApi.Clock.GetElapsedTime(began) > Patience / 2, "the connection was closed too early");
         await Eventually.HoldsAsync(
-            "nothing to be kept of it",
+            "the connection to be released",
             TimeSpan.FromSeconds(20),
             () => api.Api.ConnectionCount == 0,
             TestContext.Current.CancellationToken
@@ -37,12 +37,12 @@ public class A_client_that_never_finishes
         {
             while (await client.ReceiveAsync(new byte[1024], deadline.Token) > 0)
             {
-                // What the server has to say to it.
+                // Discard the error response.
             }
         }
         catch (SocketException reset) when (reset.SocketErrorCode == SocketError.ConnectionReset)
         {
-            // Dropped without a goodbye.
+            // A reset also counts as closed.
         }
     }
 }

@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary>Beside a running server the agent goes on without its API, and an operator mends the settings meanwhile.</summary>
+/// <summary>
+/// If PostgreSQL is running, the agent continues without its REST API while the operator corrects the settings.
+/// </summary>
 public sealed class A_late_start : IDisposable
 {
     private readonly WrittenLog _log = new();
@@ -26,7 +28,7 @@ public sealed class A_late_start : IDisposable
         Assert.Empty(_published);
 
         await service.ApplyAsync(RunningApi.Options, Stop);
-        Assert.Empty(_published); // nobody listens there yet
+        Assert.Empty(_published); // The API is not listening yet.
         await service.StartAsync(Stop);
         Assert.Equal(["http://127.0.0.1:0/patroni"], _published);
     }
@@ -43,24 +45,6 @@ public sealed class A_late_start : IDisposable
         Assert.Equal(["server_tokens: loud"], _log.Of(LogLevel.Warning));
     }
 
-    private RestService Service(RestApiOptions options)
-    {
-        var clock = RunningApi.Clock;
-        return new(
-            new(
-                Nodes.Self,
-                "demo",
-                new StatusBoard(),
-                new StoreInMemory(),
-                new ServerThatAnswers(clock),
-                new Mailbox(clock),
-                clock,
-                _log,
-                () => 0,
-                () => 0
-            ),
-            options,
-            _published.Add
-        );
-    }
+    private RestService Service(RestApiOptions options) =>
+        new(RunningApi.CreateDependencies(_log), options, _published.Add);
 }

@@ -11,7 +11,7 @@ public class A_shared_question
     {
         var answers = new Queue<Task<string?>>([
             new TaskCompletionSource<string?>().Task,
-            Task.FromResult<string?>("an answer"),
+            Task.FromResult<string?>("a result"),
         ]);
         var question = new SharedQuestion<string>(
             answers.Dequeue,
@@ -20,6 +20,6 @@ public class A_shared_question
             TestContext.Current.CancellationToken
         );
         Assert.Null(await question.AskAsync(Soon));
-        Assert.Equal("an answer", await question.AskAsync(Soon));
+        Assert.Equal("a result", await question.AskAsync(Soon));
     }
 }

@@ -154,7 +154,7 @@ public class Access
     {
         await using var other = await RunningApi.StartAsync();
         var error = await Assert.ThrowsAsync<HaAgent.Core.Settings.ConfigurationException>(() =>
-            RunningApi.StartAsync(null, RunningApi.Options with { ListenPort = other.Port })
+            RunningApi.StartAsync(status: null, RunningApi.Options with { ListenPort = other.Port })
         );
         Assert.StartsWith(
             $"Couldn't start a service on '127.0.0.1:{other.Port}', please check your `restapi.listen` configuration",

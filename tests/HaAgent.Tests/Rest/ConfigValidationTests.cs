@@ -31,7 +31,7 @@ public class ConfigValidationTests
     [InlineData("""{"postgresql":{"use_slots":false}}""")]
     public async Task Writes_WhenOnlyOtherSettingsAreInvalid(string patch)
     {
-        await using var api = await StartAsync(null);
+        await using var api = await StartAsync(catalog: null);
         api.Store.HoldConfig("""{"ttl":1,"ttl":1e999,"x":"\ud800","postgresql":{"parameters":[]}}""");
 
         Assert.Equal(200, (await api.SendBodyAsync("PATCH", "/config", patch)).Code);

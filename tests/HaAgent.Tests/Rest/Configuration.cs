@@ -49,7 +49,9 @@ public class Configuration
         );
     }
 
-    /// <summary>The members take an empty one for a store that has lost its data, and write the old settings back.</summary>
+    /// <summary>
+    /// The members would treat an empty document as data loss in the DCS, and restore the old settings.
+    /// </summary>
     [Fact]
     public async Task Is_never_left_empty_by_a_patch_that_takes_the_last_setting_out()
     {
@@ -84,7 +86,7 @@ public class Configuration
         Assert.Equal(503, (await api.SendBodyAsync("PATCH", "/config", "{\"ttl\": 40}")).Code);
         api.Store.IsSilent = true;
         var silent = await api.SendBodyAsync("PATCH", "/config", "{\"ttl\": 40}");
-        Assert.Equal((503, "The configuration store did not answer within 10 seconds"), (silent.Code, silent.Body));
+        Assert.Equal((503, "The DCS did not respond within 10 seconds"), (silent.Code, silent.Body));
     }
 
     [Fact]
@@ -128,9 +130,8 @@ public class Configuration
     {
         await using var api = await StartAsync();
         using var socket = await api.ConnectAsync();
-        await socket.SendAsync(
-            "PUT /config HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 10\r\nConnection: close\r\n\r\n"u8.ToArray()
-        );
+        var head = "PUT /config HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 10\r\nConnection: close\r\n\r\n"u8;
+        await socket.SendAsync(head.ToArray());
         var buffer = new byte[25];
         await socket.ReceiveAsync(buffer, TestContext.Current.CancellationToken);
         Assert.Equal("HTTP/1.1 100 Continue\r\n\r\n", System.Text.Encoding.ASCII.GetString(buffer));

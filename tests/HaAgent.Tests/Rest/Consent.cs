@@ -6,7 +6,7 @@ using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary><c>POST /failsafe</c>, from the leader that asks to the member that answers.</summary>
+/// <summary>Tests both sides of <c>POST /failsafe</c>: the leader's request and the member's response.</summary>
 public class Consent
 {
     private const string Question =
@@ -38,7 +38,7 @@ public class Consent
         Assert.Equal((TimeSpan.FromSeconds(30), new Lsn(67108960)), (answer.PromisedFor, answer.Position));
     }
 
-    /// <summary>Neither of them answers before the other one was asked.</summary>
+    /// <summary>Neither member responds until both have received the request.</summary>
     [Fact]
     public async Task Is_asked_of_all_members_at_once()
     {
@@ -108,7 +108,9 @@ public class Consent
         Assert.Equal(400, (await api.SendBodyAsync("POST", "/failsafe", question)).Code);
     }
 
-    /// <param name="loop">What the loop does at once with what is asked; null: nobody looks into the mailbox.</param>
+    /// <param name="loop">
+    /// Stands in for the HA loop and handles each request at once; null leaves requests in the queue.
+    /// </param>
     private static async Task<RunningApi> MemberAsync(Action<Ticket>? loop = null)
     {
         var api = await RunningApi.StartAsync(

@@ -15,7 +15,7 @@ public class Documents
     [Fact]
     public async Task Of_a_primary_are_written_as_the_peer_writes_them()
     {
-        var node = Nodes.Primary(RunningApi.Clock).InDatacenter("\"dé1\"") with
+        var node = Nodes.Primary(RunningApi.Clock).WithDatacenterTag("\"dé1\"") with
         {
             PendingRestart = [new("wal_level", "replica", "logical")],
         };
@@ -37,7 +37,7 @@ public class Documents
     [Fact]
     public async Task Of_a_replica_are_written_as_the_peer_writes_them()
     {
-        var node = Nodes.Replica(RunningApi.Clock).InSync("quorum").WithSettings(s => s with { Pause = true });
+        var node = Nodes.Replica(RunningApi.Clock).WithSyncMode("quorum").WithSettings(s => s with { Pause = true });
         await using var api = await RunningApi.StartAsync(node);
         Assert.StartsWith(
             "{\"state\": \"running\", \"postmaster_start_time\": \"2026-01-31 12:00:00+00:00\", \"role\": \"replica\", "
@@ -71,11 +71,11 @@ public class Documents
         await using var api = await RunningApi.StartAsync(
             Nodes.Replica(RunningApi.Clock) with
             {
-                MayNotLead = "it has left the history",
+                MayNotLead = "timeline 3 has diverged",
             }
         );
         Assert.Contains(
-            "\"may_not_lead\": \"it has left the history\"",
+            "\"may_not_lead\": \"timeline 3 has diverged\"",
             (await api.AskAsync("GET", "/patroni")).Body,
             StringComparison.Ordinal
         );
@@ -217,7 +217,7 @@ public class Documents
         foreach (var path in (string[])["/cluster", "/config", "/history"])
         {
             var silent = await api.AskAsync("GET", path);
-            Assert.Equal((503, "The configuration store did not answer within 10 seconds"), (silent.Code, silent.Body));
+            Assert.Equal((503, "The DCS did not respond within 10 seconds"), (silent.Code, silent.Body));
         }
 
         Assert.Contains(
@@ -225,7 +225,8 @@ public class Documents
             (await api.AskAsync("GET", "/patroni")).Body,
             StringComparison.Ordinal
         );
-        Assert.Equal(200, (await api.AskAsync("GET", "/failsafe")).Code); // it is for long outages
+        // The failsafe list must outlast long outages.
+        Assert.Equal(200, (await api.AskAsync("GET", "/failsafe")).Code);
     }
 
     [Fact]

@@ -6,7 +6,7 @@ using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary>The matrix of situations and endpoints that load balancers route by.</summary>
+/// <summary>Checks the status codes that load balancers route by, for every node situation and endpoint.</summary>
 public class Health_checks
 {
     private static readonly string[] Columns =
@@ -25,7 +25,7 @@ public class Health_checks
         "/readiness",
     ];
 
-    // Columns: P L SL R RO S AS Q ROS ROQ H Rd; + is 200, . is 503.
+    // Codes has one character per entry of Columns: + means 200, and . means 503.
     private static readonly (
         string Situation,
         string Codes,
@@ -78,8 +78,8 @@ public class Health_checks
             ""
         ),
         ("replica, streaming, asynchronous", "...++.+...++", Nodes.Replica, ""),
-        ("replica, synchronous", "...+++..+.++", c => Nodes.Replica(c).InSync("on"), ""),
-        ("replica, quorum member", "...++..+.+++", c => Nodes.Replica(c).InSync("quorum"), ""),
+        ("replica, synchronous", "...+++..+.++", c => Nodes.Replica(c).WithSyncMode("on"), ""),
+        ("replica, quorum member", "...++..+.+++", c => Nodes.Replica(c).WithSyncMode("quorum"), ""),
         (
             "replica in archive recovery",
             "...++.+...+.",
@@ -87,7 +87,7 @@ public class Health_checks
             ""
         ),
         (
-            "replica in archive recovery, streaming asked for",
+            "replica in archive recovery, streaming required",
             "..........+.",
             c => Nodes.Replica(c).WithSql(s => s with { ReplicationState = "in archive recovery" }),
             "?replication_state=streaming"
@@ -99,15 +99,15 @@ public class Health_checks
             "?lag=1MB"
         ),
         ("replica within lag", "...++.+...++", Nodes.Replica, "?lag=1MB"),
-        ("replica, a lag that is no number is ignored", "...++.+...++", Nodes.Replica, "?lag=nonsense"),
+        ("replica, a non-numeric lag is ignored", "...++.+...++", Nodes.Replica, "?lag=nonsense"),
         (
-            "replica, units are spelled as PostgreSQL does",
+            "replica, a unit that PostgreSQL does not know is ignored",
             "...++.+...++",
             c => Nodes.Replica(c).WithSql(s => s with { Replayed = new(0x4000000) }),
             "?lag=1b"
         ),
-        ("replica, nobody is ahead of the leader", "..........+.", Nodes.Replica, "?lag=-1"),
-        ("replica, a state in other letters", "..........++", Nodes.Replica, "?replication_state=Streaming"),
+        ("replica, a negative lag limit never matches", "..........+.", Nodes.Replica, "?lag=-1"),
+        ("replica, replication_state is case-sensitive", "..........++", Nodes.Replica, "?replication_state=Streaming"),
         ("replica, a tag that it does not have", "...........+", Nodes.Replica, "?tag_dc=dc1"),
         (
             "replica with noloadbalance",
@@ -137,11 +137,21 @@ public class Health_checks
                     ),
             ""
         ),
-        ("replica, tag matches", "...++.+...++", c => Nodes.Replica(c).InDatacenter("\"dc1\""), "?tag_dc=dc1"),
-        ("replica, tag does not match", "...........+", c => Nodes.Replica(c).InDatacenter("\"dc1\""), "?tag_dc=dc2"),
-        ("replica, boolean tag", "...++.+...++", c => Nodes.Replica(c).InDatacenter("true"), "?tag_dc=true"),
+        ("replica, tag matches", "...++.+...++", c => Nodes.Replica(c).WithDatacenterTag("\"dc1\""), "?tag_dc=dc1"),
+        (
+            "replica, tag does not match",
+            "...........+",
+            c => Nodes.Replica(c).WithDatacenterTag("\"dc1\""),
+            "?tag_dc=dc2"
+        ),
+        ("replica, boolean tag", "...++.+...++", c => Nodes.Replica(c).WithDatacenterTag("true"), "?tag_dc=true"),
         ("replica, tag missing", "...........+", Nodes.Replica, "?tag_dc=dc1"),
-        ("primary, tag does not match", "++.........+", c => Nodes.Primary(c).InDatacenter("\"dc1\""), "?tag_dc=dc2"),
+        (
+            "primary, tag does not match",
+            "++.........+",
+            c => Nodes.Primary(c).WithDatacenterTag("\"dc1\""),
+            "?tag_dc=dc2"
+        ),
         (
             "replica creating",
             "............",
@@ -190,7 +200,7 @@ public class Health_checks
             ""
         ),
         (
-            "paused, view lost, primary",
+            "paused, cluster state unknown, primary",
             "++..+.....+.",
             c =>
                 Nodes.Primary(c).WithSettings(s => s with { Pause = true }) with
@@ -201,38 +211,38 @@ public class Health_checks
             ""
         ),
         (
-            "paused, view lost, replica",
+            "paused, cluster state unknown, replica",
             "...++.....++",
             c => Nodes.Replica(c).WithSettings(s => s with { Pause = true }) with { Cluster = null },
             ""
         ),
-        ("store silent for a moment, primary", "++..+...++++", c => Nodes.Primary(c).StoreSilent(c), ""),
+        ("DCS briefly unreachable, primary", "++..+...++++", c => Nodes.Primary(c).StoreSilent(c), ""),
         (
-            "store silent for a moment, replica",
+            "DCS briefly unreachable, replica",
             "...++.+...++",
             c => Nodes.Replica(c).StoreSilent(c),
             "?replication_state=streaming"
         ),
         (
-            "store silent for a moment, replica, synchronous",
+            "DCS briefly unreachable, replica, synchronous",
             "...+++..+.++",
-            c => Nodes.Replica(c).InSync("on").StoreSilent(c),
+            c => Nodes.Replica(c).WithSyncMode("on").StoreSilent(c),
             ""
         ),
         (
-            "store silent for a moment, replica, quorum member",
+            "DCS briefly unreachable, replica, quorum member",
             "...++..+.+++",
-            c => Nodes.Replica(c).InSync("quorum").StoreSilent(c),
+            c => Nodes.Replica(c).WithSyncMode("quorum").StoreSilent(c),
             ""
         ),
         (
-            "store silent for a moment, primary that has lost its lease",
+            "DCS briefly unreachable, primary that has lost its lease",
             "..........+.",
             c => Nodes.Primary(c).StoreSilent(c) with { LeaderUntil = Instant.Zero },
             ""
         ),
         (
-            "store silent for a moment, paused, primary past its lease",
+            "DCS briefly unreachable, paused, primary past its lease",
             "++..+...+++.",
             c =>
                 Nodes.Primary(c).WithSettings(s => s with { Pause = true }).StoreSilent(c) with
@@ -241,9 +251,9 @@ public class Health_checks
                 },
             ""
         ),
-        ("view lost, replica streaming", "...++.....++", c => Nodes.Replica(c) with { Cluster = null }, ""),
+        ("cluster state unknown, replica streaming", "...++.....++", c => Nodes.Replica(c) with { Cluster = null }, ""),
         (
-            "view lost, replica not streaming",
+            "cluster state unknown, replica not streaming",
             "...++.....+.",
             c =>
                 Nodes.Replica(c).WithSql(s => s with { ReplicationState = null, LatestEnd = Lsn.Unknown }) with
@@ -323,7 +333,7 @@ public class Health_checks
     {
         foreach (
             var node in (Func<TimeProvider, NodeStatus>[])
-                [Nodes.Primary, Nodes.Replica, c => Nodes.Replica(c).InSync("on")]
+                [Nodes.Primary, Nodes.Replica, c => Nodes.Replica(c).WithSyncMode("on")]
         )
         {
             await using var api = await RunningApi.StartAsync(node(RunningApi.Clock));
@@ -332,7 +342,7 @@ public class Health_checks
     }
 
     [Fact]
-    public async Task Stop_saying_primary_by_the_clock_alone_when_authority_ends() // S2
+    public async Task Stop_saying_primary_by_the_clock_alone_when_authority_ends() // Invariant S2
     {
         var clock = new ManualClock();
         await using var api = await RunningApi.StartAsync(
@@ -425,14 +435,4 @@ public class Health_checks
         await using var api = await RunningApi.StartAsync(node);
         Assert.Equal(expected, (await api.AskAsync("GET", target)).Code);
     }
-}
-
-internal static class Situations
-{
-    public static NodeStatus InSync(this NodeStatus node, string mode) =>
-        node.WithConfig($"{{\"synchronous_mode\":\"{mode}\"}}")
-            .WithCluster(c => c with { Sync = new(Nodes.Other, 1, ["N1"], new(3)) });
-
-    public static NodeStatus InDatacenter(this NodeStatus node, string json) =>
-        node.WithSettings(s => s with { Tags = new() { Json = $"{{\"dc\":{json}}}" } });
 }

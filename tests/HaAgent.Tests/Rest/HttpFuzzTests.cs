@@ -11,7 +11,7 @@ public class HttpFuzzTests
 {
     private static readonly Gen<string> Bytes = Gen.String[Gen.Char['\0', '\u00ff'], 0, 12];
 
-    // Endpoints that wait for the HA loop are left out: there is no loop here.
+    // Endpoints that wait for the HA loop are excluded, because this test has no loop.
     private static readonly Gen<string> Route = Mostly(
         "GET /primary",
         "GET /replica",
@@ -116,7 +116,7 @@ public class HttpFuzzTests
             Assert.Empty(log.Exceptions.Skip(logged));
         });
 
-        // Not a health check: without a loop, the published status may have expired by now.
+        // Use /metrics instead of a health check, because the published status may have expired by now.
         Assert.StartsWith("HTTP/1.0 200 ", Exchange(port, "GET /metrics HTTP/1.0\r\n\r\n"), StringComparison.Ordinal);
         Assert.Empty(log.Exceptions);
         Assert.Empty(log.Of(LogLevel.Error));
@@ -144,7 +144,7 @@ public class HttpFuzzTests
         }
         catch (SocketException e) when (e.SocketErrorCode != SocketError.TimedOut)
         {
-            // The server may reset a connection with requests that it will not read.
+            // The server may reset a connection that has unread requests.
         }
 
         return received.ToString();

@@ -12,7 +12,7 @@ using HttpListener = HaAgent.Rest.Http.HttpListener;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary>The listener with handlers that the test controls.</summary>
+/// <summary>Tests the listener with request handlers that the test controls.</summary>
 public sealed class HttpListenerTests : IDisposable
 {
     private const string Action = "POST /wait HTTP/1.0\r\n\r\n";
@@ -31,7 +31,14 @@ public sealed class HttpListenerTests : IDisposable
         {
             var clock = RunningApi.Clock;
             var writer = new ReplyWriter(clock, "test", []);
-            return new(AnswerAsync, writer, writer, new TlsDoor(clock, _log), clock, TimeSpan.FromMinutes(5))
+            return new ConnectionParts(
+                AnswerAsync,
+                writer,
+                writer,
+                new TlsDoor(clock, _log),
+                clock,
+                TimeSpan.FromMinutes(5)
+            )
             {
                 Logger = _log,
                 OpenFileLimit = 65536,
@@ -154,7 +161,7 @@ public sealed class HttpListenerTests : IDisposable
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         await using var listener = transport.AcceptFrom(socket);
 
-        var accepting = listener.AcceptAsync(Stop).AsTask(); // fails until the socket listens
+        var accepting = listener.AcceptAsync(Stop).AsTask(); // Accepting fails until the socket listens.
         await Eventually.HoldsAsync("two attempts", Timeout, () => _log.Of(LogLevel.Error).Length >= 2, Stop);
         socket.Listen();
         using var clients = new RawClients(((IPEndPoint)listener.EndPoint).Port);

@@ -5,7 +5,7 @@ namespace HaAgent.Tests.Rest;
 
 public class InvalidBodyTests
 {
-    /// <summary>The body is sent as Latin-1, so U+00FF is a byte that UTF-8 does not have.</summary>
+    /// <summary>The body is sent as Latin-1, so U+00FF becomes a byte that is invalid in UTF-8.</summary>
     [Theory]
     [InlineData("/switchover", "{\"leader\":\"\u00ff\"}", "not valid UTF-8")]
     [InlineData("/restart", "{\"\u00ff\":1}", "not valid UTF-8")]

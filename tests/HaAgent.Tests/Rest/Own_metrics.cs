@@ -128,7 +128,7 @@ public class Own_metrics
         var text = (await api.AskAsync("GET", "/metrics")).Body;
         Assert.Contains(
             """
-            # HELP haagent_lease_renewal_delay_seconds How late due renewals of the lease were sent.
+            # HELP haagent_lease_renewal_delay_seconds Delay in sending due lease renewals.
             # TYPE haagent_lease_renewal_delay_seconds histogram
             haagent_lease_renewal_delay_seconds_bucket{scope="demo",name="n1",le="0.001"} 1
             haagent_lease_renewal_delay_seconds_bucket{scope="demo",name="n1",le="0.0025"} 1

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary>What an agent sends to the server at a member's address.</summary>
+/// <summary>Checks which requests and credentials an agent sends to the server at a member's address.</summary>
 public sealed class PeerVerificationTests : IDisposable
 {
     private const string Credentials = "authentication: {username: admin, password: secret}";
@@ -64,7 +64,7 @@ public sealed class PeerVerificationTests : IDisposable
         Assert.Equal([.. Reads, Authorized], requests);
     }
 
-    /// <summary>Patroni's agent checks no host names, and many clusters share one self-signed certificate.</summary>
+    /// <summary>Patroni does not check host names, and many clusters share one self-signed certificate.</summary>
     [Fact]
     public async Task AcceptsAnyHostName_WhenTheCaFileHoldsTheCertificate()
     {
@@ -113,8 +113,10 @@ public sealed class PeerVerificationTests : IDisposable
         );
     }
 
-    /// <summary>Makes each kind of request to a server that redirects to itself, and returns what arrived.</summary>
-    /// <param name="certificate">The server's, which is disposed here. Null selects plain HTTP.</param>
+    /// <summary>
+    /// Sends each kind of request to a server that redirects to itself, and returns the requests that arrived.
+    /// </summary>
+    /// <param name="certificate">The server certificate, which this method disposes; null selects plain HTTP.</param>
     private static async Task<string[]> RequestsAsync(PeersOverHttp peers, X509Certificate2? certificate)
     {
         var (stop, timeout) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(30));

@@ -21,11 +21,11 @@ public class Peer_answers
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: new PatientClock());
         var first = Location(await api.AskAsync("GET", "/patroni"));
         var second = Location(await api.AskAsync("GET", "/patroni"));
-        Assert.True(second > first, $"{second} was not measured anew");
+        Assert.True(second > first, $"{second} is not a new reading");
     }
 
     [Fact]
-    public async Task Have_no_position_when_the_server_hangs_and_still_come_in_time() // S6
+    public async Task Have_no_position_when_the_server_hangs_and_still_come_in_time() // Invariant S6
     {
         var clock = new NotingClock();
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), clock: clock);
@@ -34,11 +34,11 @@ public class Peer_answers
         var answers = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => api.AskAsync("GET", "/patroni")));
         var took = RunningApi.Clock.GetElapsedTime(began);
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"20 answers of a hung server took {took.TotalMilliseconds:0} ms"
+            $"20 responses with a hung server took {took.TotalMilliseconds:0} ms"
         );
         Assert.True(
             clock.Limits.Max() < TimeSpan.FromSeconds(2),
-            $"the others wait 2 s, and this member waits {clock.Limits.Max()} for its server"
+            $"other members wait 2 s, but this member waits {clock.Limits.Max()} for its server"
         );
         Assert.All(answers, a => Assert.Equal(200, a.Code));
         Assert.All(answers, a => Assert.DoesNotContain("xlog", a.Body, StringComparison.Ordinal));
@@ -62,7 +62,7 @@ public class Peer_answers
         var began = RunningApi.Clock.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => api.AskAsync("GET", "/patroni")));
         var windows = (RunningApi.Clock.GetElapsedTime(began) / TimeSpan.FromMilliseconds(1)) + 2;
-        TestContext.Current.TestOutputHelper?.WriteLine($"200 answers by {api.Server.Probes} probes");
+        TestContext.Current.TestOutputHelper?.WriteLine($"200 responses from {api.Server.Probes} probes");
         Assert.Equal(1, api.Server.MostAtOnce);
         Assert.True(api.Server.Probes <= windows, $"{api.Server.Probes} probes in {windows:0} windows of 1 ms");
     }
@@ -100,7 +100,7 @@ public class Peer_answers
         }
     }
 
-    /// <summary>The client may find a socket without a peer, and tells so by an exception that is none of HTTP's.</summary>
+    /// <summary>If the socket is reset very early, HttpClient throws a SocketException that is not wrapped.</summary>
     [Fact]
     public async Task Of_a_peer_that_resets_every_connection_at_once_are_silent()
     {
@@ -110,12 +110,12 @@ public class Peer_answers
         };
         resetting.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         resetting.Listen(512);
-        var port = ((IPEndPoint)resetting.LocalEndPoint!).Port; // it is bound
+        var port = ((IPEndPoint)resetting.LocalEndPoint!).Port; // The socket is bound.
         using var ended = new CancellationTokenSource();
         var accepting = Task.Run(
             async () =>
             {
-                while (true) // until it is cancelled
+                while (true) // Ends when canceled.
                 {
                     using var accepted = await resetting.AcceptAsync(ended.Token);
                     accepted.LingerState = new(true, 0);
@@ -178,14 +178,15 @@ public class Peer_answers
             readings[1..].Select(r => Assert.IsType<PeerAnswer.Unreachable>(r.Answer).Why)
         );
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"five peers, one of them silent: {took.TotalMilliseconds:0} ms"
+            $"five peers, one of them unresponsive: {took.TotalMilliseconds:0} ms"
         );
     }
 
     [Fact]
     public async Task Are_asked_for_with_the_credentials_in_force_now()
     {
-        using var peer = new TcpListener(IPAddress.Loopback, Ports.Lease()); // not a port that another test has just left, and may still call
+        // Lease the port, so that no other test connects to it.
+        using var peer = new TcpListener(IPAddress.Loopback, Ports.Lease());
         peer.Start();
         using var peers = Peers.Patient(With("admin", "old"));
         Assert.Equal("Basic YWRtaW46b2xk", await AuthorizationAsync());
@@ -226,8 +227,9 @@ public class Peer_answers
             PeerAnswerReader.Read(
                 """
             {"state": "running", "role": "replica", "server_version": 160004, "xlog": {"received_location": 100,
-             "replayed_location": 300, "replayed_timestamp": null, "paused": false}, "timeline": 4, "watchdog_failed": true,
-             "tags": {"nofailover": false, "failover_priority": "7"}, "patroni": {"version": "4.1.4"}}
+             "replayed_location": 300, "replayed_timestamp": null, "paused": false}, "timeline": 4,
+             "tags": {"nofailover": false, "failover_priority": "7"}, "watchdog_failed": true,
+             "patroni": {"version": "4.1.4"}}
             """u8.ToArray()
             )
         );
@@ -237,19 +239,15 @@ public class Peer_answers
         );
         Assert.Equal((false, 7), (replica.Tags.NoFailover, replica.Tags.FailoverPriority));
         Assert.False(replica.ReplayPaused);
-        Assert.True(
-            (
-                (PeerAnswer.Answered)
-                    PeerAnswerReader.Read(
-                        """{"role": "replica", "xlog": {"received_location": 100, "paused": true}}"""u8.ToArray()
-                    )
-            ).ReplayPaused
-        );
+        var paused = """{"role": "replica", "xlog": {"received_location": 100, "paused": true}}"""u8;
+        Assert.True(Assert.IsType<PeerAnswer.Answered>(PeerAnswerReader.Read(paused.ToArray())).ReplayPaused);
         Assert.False(replica.ReplaysOwnWal || replica.HasMoreToReplay);
+        var replaying =
+            """
+    {"role": "replica", "xlog": {"received_location": 90, "replayed_location": 80, "replays_own_wal": true}}
+    """u8;
         Assert.True(
-            PeerAnswerReader.Read(
-                """{"role": "replica", "xlog": {"received_location": 90, "replayed_location": 80, "replays_own_wal": true}}"""u8.ToArray()
-            )
+            PeerAnswerReader.Read(replaying.ToArray())
                 is PeerAnswer.Answered { ReplaysOwnWal: true, HasMoreToReplay: true }
         );
         var old = Assert.IsType<PeerAnswer.Answered>(
@@ -270,7 +268,7 @@ public class Peer_answers
     private static ulong Location(RawAnswer answer) =>
         JsonDocument.Parse(answer.Body).RootElement.GetProperty("xlog").GetProperty("location").GetUInt64();
 
-    /// <summary>How long the product is willing to wait does not depend on how busy the machine is.</summary>
+    /// <summary>Records the requested timeouts, which unlike elapsed times do not depend on machine load.</summary>
     private sealed class NotingClock : TimeProvider
     {
         public ConcurrentQueue<TimeSpan> Limits { get; } = [];

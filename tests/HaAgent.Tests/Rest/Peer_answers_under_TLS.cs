@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary>One agent asks another. An answer that does not come counts as a member that cannot be reached.</summary>
+/// <summary>Tests status requests between agents over TLS.</summary>
 public sealed class Peer_answers_under_TLS : IDisposable
 {
     private static readonly PeerAnswer AliveButUnheard = new PeerAnswer.Unreachable(PeerSilence.TlsFailed);
@@ -41,7 +41,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
         peers.Use(Own());
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, peers));
 
-        // A file that cannot be used takes nothing away.
+        // An unusable file leaves the previous certificate in place.
         peers.Use(Own() with { CertificateFile = "/nowhere" });
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, peers));
     }
@@ -56,7 +56,9 @@ public sealed class Peer_answers_under_TLS : IDisposable
         Assert.Equal(AliveButUnheard, await AskAsync(api, Own()));
     }
 
-    /// <summary>Nobody reads it in an election: by then a replica that lacks commits may be chosen.</summary>
+    /// <summary>
+    /// During an election the error would come too late, because a replica that lacks commits may be promoted.
+    /// </summary>
     [Fact]
     public async Task Are_tried_while_nobody_needs_them_and_the_log_says_why_none_would_come()
     {
@@ -80,21 +82,17 @@ public sealed class Peer_answers_under_TLS : IDisposable
         peers.LookAfter(cluster, Nodes.Self);
         await HasSaidAsync(LogLevel.Error, 1);
         var said = log.Of(LogLevel.Error)[0];
-        Assert.StartsWith("Member b is alive, but cannot be asked how far it is, ", said, StringComparison.Ordinal);
+        Assert.StartsWith("Member b is alive, but its WAL position cannot be queried ", said, StringComparison.Ordinal);
         Assert.Matches(@"the certificate of serial number [0-9A-F]+ is not accepted: \w", said);
 
-        // The same is not said twice, until a reload has changed nothing.
+        // The same error is logged again only after a reload.
         peers.LookAfter(cluster, Nodes.Self);
         Assert.Equal(AliveButUnheard, await AskAsync(api, peers));
         Assert.Single(log.Of(LogLevel.Error));
         peers.Use(new CtlOptions());
         peers.LookAfter(cluster, Nodes.Self);
         await HasSaidAsync(LogLevel.Error, 2);
-        Assert.Contains(
-            "it may want another certificate than ctl.certfile",
-            log.Of(LogLevel.Error)[1],
-            StringComparison.Ordinal
-        );
+        Assert.Contains("the member may not accept ctl.certfile", log.Of(LogLevel.Error)[1], StringComparison.Ordinal);
 
         peers.Use(Own());
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, peers));
@@ -108,7 +106,9 @@ public sealed class Peer_answers_under_TLS : IDisposable
             );
     }
 
-    /// <summary>A certificate names where its issuer's can be fetched. An agent that tried to would hear the answer too late.</summary>
+    /// <summary>
+    /// A certificate can name a URL for its issuer. Downloading from it would delay the response beyond the timeout.
+    /// </summary>
     [Fact]
     public async Task Do_not_wait_for_anything_that_a_certificate_says_can_be_fetched()
     {
@@ -142,9 +142,10 @@ public sealed class Peer_answers_under_TLS : IDisposable
             clock: new PatientClock()
         );
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, new CtlOptions()));
-        Assert.Equal(AliveButUnheard, await AskAsync(api, Own())); // it verifies, and knows no such issuer
+        // The client verifies the server and does not know the issuer.
+        Assert.Equal(AliveButUnheard, await AskAsync(api, Own()));
 
-        // This client trusts the server: it is the server that verifies, and refuses.
+        // This client trusts the server, so the rejection comes from the server's verification.
         var authority = Path.Combine(_folder.Path, "issuer.crt");
         await File.WriteAllTextAsync(authority, issuer.ExportCertificatePem(), TestContext.Current.CancellationToken);
         var trusting = new CtlOptions { CertificateFile = file, CaCertificateFile = authority };
@@ -157,7 +158,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
             TestContext.Current.CancellationToken
         );
         Assert.IsType<PeerAnswer.Answered>(await AskAsync(api, trusting));
-        Assert.False(elsewhere.Pending(), "something was fetched");
+        Assert.False(elsewhere.Pending(), "a certificate URL was contacted");
     }
 
     [Fact]
@@ -167,7 +168,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
         using var peers = Peers.Patient(Own());
         var (stop, patience) = (TestContext.Current.CancellationToken, TimeSpan.FromSeconds(10));
         Assert.Equal(
-            ApiAnswer.ThisProcess, // it is this very process
+            ApiAnswer.ThisProcess,
             await peers.IdentifyAsync(new($"https://127.0.0.1:{api.Port}/patroni"), patience, stop)
         );
         Assert.Equal(
@@ -184,7 +185,7 @@ public sealed class Peer_answers_under_TLS : IDisposable
             await peers.IdentifyAsync(new($"https://127.0.0.1:{stranger.Port}/patroni"), patience, stop)
         );
 
-        // A namesake that refuses this host's certificate is there all the same.
+        // A server that rejects this client's certificate is still detected.
         using var unarmed = Peers.Patient();
         Assert.Equal(
             ApiAnswer.Unidentified,
@@ -192,7 +193,10 @@ public sealed class Peer_answers_under_TLS : IDisposable
         );
     }
 
-    /// <summary>A proxy in front of a host that is gone. What it accepts says nothing of who is behind it.</summary>
+    /// <summary>
+    /// Simulates a proxy in front of a host that is down. An accepted connection does not prove that the member is
+    /// alive.
+    /// </summary>
     [Fact]
     public async Task Of_who_accepts_connections_and_ends_them_are_silence()
     {

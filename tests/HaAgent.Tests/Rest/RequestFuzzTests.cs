@@ -43,7 +43,8 @@ public class RequestFuzzTests
         {
             if (
                 Read(text) is not { } body
-                || SwitchoverBody.Parse(false, body, false, Now).Request is not OperatorRequest.Switchover request
+                || SwitchoverBody.Parse(isFailover: false, body, isPaused: false, Now).Request
+                    is not OperatorRequest.Switchover request
             )
             {
                 return;
@@ -65,7 +66,9 @@ public class RequestFuzzTests
         {
             if (
                 Read(text) is not { } body
-                || RestartBody.Parse(body, false, Now).Request is not OperatorRequest.ScheduleRestart(var plan)
+                || RestartBody.Parse(body, isPaused: false, Now).Request
+                    is not OperatorRequest.ScheduleRestart
+                    (var plan)
             )
             {
                 return;

@@ -27,7 +27,9 @@ public class Requests_on_the_wire
         Assert.Equal(expected, await ReadAllAsync(socket));
     }
 
-    /// <summary>Kestrel refuses all of these; a check that is refused takes a healthy primary out of the load balancer.</summary>
+    /// <summary>
+    /// Kestrel would reject all of these, and a rejected health check removes a healthy primary from the load balancer.
+    /// </summary>
     [Theory]
     [InlineData("GET /primary HTTP/1.1\r\n", 200)]
     [InlineData("GET /replica HTTP/1.1\r\n", 503)]
@@ -75,19 +77,19 @@ public class Requests_on_the_wire
         Assert.Equal(3, (answers.StatusLine + answers.Body).Split("HTTP/1.1 200 OK").Length - 1);
     }
 
-    /// <summary>As some programs do that are given a request on their standard input.</summary>
+    /// <summary>Tools that read a request from standard input close their sending side after it.</summary>
     [Fact]
     public async Task Are_answered_when_the_client_has_closed_its_half()
     {
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
-        api.Server.Hangs = true; // the answer comes long after the end of the request
+        api.Server.Hangs = true; // Delays the response until after the half-close.
         using var socket = await api.ConnectAsync();
         await socket.SendAsync("GET /patroni HTTP/1.0\r\n\r\n"u8.ToArray());
         socket.Shutdown(System.Net.Sockets.SocketShutdown.Send);
         Assert.Equal(200, (await RunningApi.ReadToEndAsync(socket)).Code);
     }
 
-    /// <summary>With a body too, whether it is read or not.</summary>
+    /// <summary>Covers both an endpoint that reads the body and one that does not.</summary>
     [Theory]
     [InlineData("PATCH /config")]
     [InlineData("GET /primary")]
@@ -162,7 +164,7 @@ public class Requests_on_the_wire
         Assert.Equal(200, (await api.SendRawAsync("\r\n\r\n" + request)).Code);
     }
 
-    /// <summary>An empty line ends a head, but not one that has not begun.</summary>
+    /// <summary>An empty line ends the headers only after the request line has begun.</summary>
     [Theory]
     [InlineData("\r\n\r\n", "GET /primary HTTP/1.1\r\n\r\n")]
     [InlineData("\r\n\r\nGET /pri", "mary HTTP/1.1\r\n\r\n")]
@@ -239,7 +241,7 @@ public class Requests_on_the_wire
                 ["restapi"] = new JsonObject { ["listen"] = "127.0.0.1:0", ["server_tokens"] = tokens },
             }
         );
-        await using var api = await RunningApi.StartAsync(null, options);
+        await using var api = await RunningApi.StartAsync(status: null, options);
         Assert.Equal(expected, (await api.AskAsync("GET", "/")).Header("Server"));
     }
 

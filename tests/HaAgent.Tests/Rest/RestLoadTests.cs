@@ -15,7 +15,7 @@ public class RestLoadTests
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Long enough that no connection of a test is closed for being idle.</summary>
+    /// <summary>Long enough that no test connection is closed for being idle.</summary>
     private static readonly TimeSpan NoTimeout = TimeSpan.FromMinutes(5);
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
@@ -133,7 +133,7 @@ public class RestLoadTests
         Assert.Empty(api.Store.Writes);
     }
 
-    /// <summary>The DCS client renews the lease on the thread pool.</summary>
+    /// <summary>REST handlers must not occupy the thread pool, because the DCS client renews the lease there.</summary>
     [Theory]
     [InlineData("\r\n")]
     [InlineData("Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n")]
@@ -184,19 +184,7 @@ public class RestLoadTests
     public async Task MovesToTheNewAddress_WhenItBecomesFreeAfterTheReload()
     {
         using var log = new WrittenLog();
-        var clock = RunningApi.Clock;
-        var inputs = new RestInputs(
-            Nodes.Self,
-            "demo",
-            new StatusBoard(),
-            new StoreInMemory(),
-            new ServerThatAnswers(clock),
-            new Mailbox(clock),
-            clock,
-            log,
-            () => 0,
-            () => 0
-        );
+        var inputs = RunningApi.CreateDependencies(log);
         var published = new ConcurrentQueue<string>();
         await using var service = new RestService(inputs, RunningApi.Options, published.Enqueue);
         await service.StartAsync(Stop);

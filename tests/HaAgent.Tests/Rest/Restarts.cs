@@ -72,7 +72,8 @@ public class Restarts
     [InlineData(false, "{\"timeout\":\"1 week\"}", 400, "Timeout should be a positive number of seconds")]
     [InlineData(false, "{\"timeout\":99999999999}", 400, "Timeout should be at most 604800 seconds (7 days)")]
     [InlineData(false, "{\"force\":true}", 400, "Unknown filter for the scheduled restart: force")]
-    [InlineData(false, "{\"timeout\":-1,\"role\":\"x\"}", 400, "Timeout should be a positive number of seconds")] // the first bad one decides
+    // The first error wins.
+    [InlineData(false, "{\"timeout\":-1,\"role\":\"x\"}", 400, "Timeout should be a positive number of seconds")]
     public void Are_refused_by_what_the_body_says(bool paused, string body, int code, string text)
     {
         var judged = RestartBody.Parse(JsonDocument.Parse(body).RootElement, paused, Now);
@@ -82,7 +83,8 @@ public class Restarts
     [Theory]
     [InlineData("{}", null, 0, false, null)]
     [InlineData("{\"role\":\"replica\"}", PostgresRole.Replica, 0, false, null)]
-    [InlineData("{\"role\":\"standby_leader\",\"restart_pending\":false}", PostgresRole.StandbyLeader, 0, true, null)] // its presence alone counts
+    // Any value enables the filter.
+    [InlineData("{\"role\":\"standby_leader\",\"restart_pending\":false}", PostgresRole.StandbyLeader, 0, true, null)]
     [InlineData("{\"postgres_version\":\"16.4\"}", null, 160004, false, null)]
     [InlineData("{\"postgres_version\":\"9.6.24\",\"timeout\":\"1min\"}", null, 90624, false, 60)]
     public void Reach_the_core_with_their_conditions(
@@ -107,7 +109,7 @@ public class Restarts
             "{\"timeout\":\"90s\",\"schedule\":\"2099-01-01 00:00+00\",\"restart_pending\":\"x\",\"role\":\"replica\"}";
         var plan = Assert
             .IsType<OperatorRequest.ScheduleRestart>(
-                RestartBody.Parse(JsonDocument.Parse(Body).RootElement, false, Now).Request
+                RestartBody.Parse(JsonDocument.Parse(Body).RootElement, isPaused: false, Now).Request
             )
             .Plan;
         Assert.Equal(

@@ -70,7 +70,7 @@ public class Routing
     [Fact]
     public async Task Reads_each_parameter_once_and_decoded()
     {
-        var node = Nodes.Replica(RunningApi.Clock).InDatacenter("\"dc 1/ä\"");
+        var node = Nodes.Replica(RunningApi.Clock).WithDatacenterTag("\"dc 1/ä\"");
         await using var api = await RunningApi.StartAsync(node);
         Assert.Equal(200, (await api.AskAsync("GET", "/replica?tag_dc=dc+1%2F%C3%A4&tag_dc=other&tag_empty=")).Code);
         Assert.Equal(503, (await api.AskAsync("GET", "/replica?tag_dc=other&tag_dc=dc+1%2F%C3%A4")).Code);

@@ -7,7 +7,10 @@ using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Rest;
 
-/// <summary>Figures are printed, not asserted: the machine is shared. What is asserted is that every check gets its answer.</summary>
+/// <summary>
+/// Asserts that every health check gets a response under load. Latencies are only printed, because the test machine is
+/// shared.
+/// </summary>
 [Collection(typeof(Alone))]
 public class Slow_clients
 {
@@ -43,12 +46,12 @@ public class Slow_clients
             Assert.Equal("HTTP/1.0 200 OK\r\n\r\n", answer);
         }
 
-        // The oldest were evicted at the limit for one address.
+        // The oldest connections were evicted at the per-address limit.
         Assert.True(api.Api.ConnectionCount >= 400, $"only {api.Api.ConnectionCount} connections are open");
         await Task.WhenAll(answers);
         times.Sort();
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"health check beside {api.Api.ConnectionCount} slow connections, server hung, store silent: "
+            $"health check beside {api.Api.ConnectionCount} slow connections, server hung, DCS unreachable: "
                 + $"p50 {times[1000]:0.00} ms, p99 {times[1980]:0.00} ms, worst {times[^1]:0.00} ms"
         );
         Console.Error.WriteLine(
@@ -65,10 +68,11 @@ public class Slow_clients
             var head = Encoding.ASCII.GetBytes(request + " HTTP/1.1\r\nHost: node\r\n\r\n");
             var (answers, seconds) = await HammerAsync(api.Port, head);
             TestContext.Current.TestOutputHelper?.WriteLine(
-                $"{request}: {answers / seconds:0} answers a second on 32 connections"
+                $"{request}: {answers / seconds:0} responses per second on 32 connections"
             );
             Console.Error.WriteLine($"figure: {request} {answers / seconds:0} answers a second");
-            Assert.True(answers > 200 * seconds, $"{answers} answers in {seconds:0.0} s"); // the figure is printed; this is a bound
+            // This is only a loose lower bound.
+            Assert.True(answers > 200 * seconds, $"{answers} answers in {seconds:0.0} s");
         }
     }
 
@@ -86,7 +90,7 @@ public class Slow_clients
         return text.ToString();
     }
 
-    /// <summary>Two threads with sixteen connections each, for two seconds.</summary>
+    /// <summary>Sends requests for two seconds, from two threads with sixteen connections each.</summary>
     private static async Task<(long Answers, double Seconds)> HammerAsync(int port, byte[] head)
     {
         long answers = 0;
@@ -141,7 +145,7 @@ public class Slow_clients
         return answers;
     }
 
-    /// <summary>Connections that only waste the server's time.</summary>
+    /// <summary>A set of idle or slow connections.</summary>
     private sealed class Crowd : IDisposable
     {
         private readonly ConcurrentBag<Socket> _sockets = [];
@@ -150,7 +154,7 @@ public class Slow_clients
 
         public void Add(Socket socket) => _sockets.Add(socket);
 
-        /// <summary>Connections that send a head one byte at a time.</summary>
+        /// <summary>Opens connections that send their headers one byte at a time.</summary>
         public async Task DripAsync(int count, RunningApi api)
         {
             var dripping = new List<Socket>();
@@ -191,7 +195,7 @@ public class Slow_clients
             }
             catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
             {
-                // The test is over, or the server has had enough of us.
+                // The test has finished, or the server closed a connection.
             }
         }
     }

@@ -119,13 +119,11 @@ public class Switchovers
     {
         Assert.Equal(
             new OperatorRequest.Switchover(new("a"), new("b")),
-            SwitchoverBody
-                .Parse(false, JsonDocument.Parse("{\"leader\":\"a\",\"member\":\"b\"}").RootElement, false, Now)
-                .Request
+            Parse("""{"leader":"a","member":"b"}""").Request
         );
         Assert.Equal(
             new OperatorRequest.Failover(new("b")),
-            SwitchoverBody.Parse(true, JsonDocument.Parse("{\"candidate\":\"b\"}").RootElement, true, Now).Request
+            Parse("""{"candidate":"b"}""", isFailover: true, isPaused: true).Request
         );
         Assert.Equal(
             new OperatorRequest.Switchover(
@@ -133,25 +131,16 @@ public class Switchovers
                 NodeName.Nobody,
                 new DateTimeOffset(2099, 1, 1, 0, 0, 0, TimeSpan.Zero)
             ),
-            SwitchoverBody
-                .Parse(
-                    false,
-                    JsonDocument.Parse("{\"leader\":\"a\",\"scheduled_at\":\"2099-01-01T00:00Z\"}").RootElement,
-                    false,
-                    Now
-                )
-                .Request
+            Parse("""{"leader":"a","scheduled_at":"2099-01-01T00:00Z"}""").Request
         );
-        var renamed = SwitchoverBody.Parse(
-            true,
-            JsonDocument.Parse("{\"leader\":\"a\",\"candidate\":\"b\"}").RootElement,
-            false,
-            Now
-        );
+        var renamed = Parse("""{"leader":"a","candidate":"b"}""", isFailover: true);
         Assert.Equal(
             (new OperatorRequest.Switchover(new("a"), new("b")), true),
-            (renamed.Request, renamed.IsRenamedFailover)
+            (renamed.Request, renamed.IsFailoverWithLeader)
         );
+
+        static ParsedRequest Parse(string body, bool isFailover = false, bool isPaused = false) =>
+            SwitchoverBody.Parse(isFailover, JsonDocument.Parse(body).RootElement, isPaused, Now);
     }
 
     [Fact]
@@ -187,7 +176,7 @@ public class Switchovers
         var first = await api.TicketAsync();
         var answers = await Task.WhenAll(asked);
         Assert.All(answers, a => Assert.Equal(503, a.Code));
-        Assert.False(first.Admit()); // whoever asks again must not get it twice
+        Assert.False(first.Admit()); // The request was withdrawn, so a retry cannot run it twice.
         Assert.Empty(api.Mailbox.Open());
         Assert.Equal(4, answers.Count(a => a.Body.StartsWith("Too many requests", StringComparison.Ordinal)));
         Assert.Equal(
@@ -229,7 +218,7 @@ public class Switchovers
         Assert.True(ticket.IsAdmitted);
         ticket.Finish(200, "done");
         await Eventually.HoldsAsync(
-            "the connection to be forgotten",
+            "the connection to be released",
             TimeSpan.FromSeconds(20),
             () => api.Api.ConnectionCount == 0,
             TestContext.Current.CancellationToken

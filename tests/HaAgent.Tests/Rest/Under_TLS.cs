@@ -44,7 +44,7 @@ public sealed class Under_TLS : IDisposable
 
         await using var client = await SecureClient.ConnectAsync(api);
         const string Check = "OPTIONS /primary HTTP/1.1\r\nHost: a\r\n\r\n";
-        await client.SendAsync(Check + Check[..9]); // one and a half
+        await client.SendAsync(Check + Check[..9]); // One and a half requests.
         Assert.StartsWith("HTTP/1.1 200 OK", await client.ReadAsync("\r\n\r\n"), StringComparison.Ordinal);
         await client.SendAsync(
             Check[9..] + "PATCH /config HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\nConnection: close\r\n\r\n{\"ttl\":"
@@ -55,7 +55,9 @@ public sealed class Under_TLS : IDisposable
         Assert.NotEmpty(api.Store.Writes);
     }
 
-    /// <summary>An answer without a length ends with the connection; OpenSSL takes it for cut short when nobody says goodbye.</summary>
+    /// <summary>
+    /// A response without a length ends with the connection, and OpenSSL treats it as truncated without close_notify.
+    /// </summary>
     [Fact]
     public async Task A_connection_ends_with_a_goodbye()
     {
@@ -73,16 +75,16 @@ public sealed class Under_TLS : IDisposable
         Assert.DoesNotContain("unexpected eof", client.Err, StringComparison.Ordinal);
     }
 
-    /// <summary>0: no connection.</summary>
+    /// <summary>An expected code of 0 means that the connection is rejected.</summary>
     [Theory]
-    [InlineData(ClientVerification.None, "nobody", 200, 202)]
-    [InlineData(ClientVerification.None, "a stranger", 200, 202)]
-    [InlineData(ClientVerification.Optional, "nobody", 200, 403)]
-    [InlineData(ClientVerification.Optional, "a friend", 200, 202)]
-    [InlineData(ClientVerification.Optional, "a stranger", 0, 0)]
-    [InlineData(ClientVerification.Required, "nobody", 0, 0)]
-    [InlineData(ClientVerification.Required, "a friend", 200, 202)]
-    [InlineData(ClientVerification.Required, "a stranger", 0, 0)]
+    [InlineData(ClientVerification.None, "no certificate", 200, 202)]
+    [InlineData(ClientVerification.None, "untrusted", 200, 202)]
+    [InlineData(ClientVerification.Optional, "no certificate", 200, 403)]
+    [InlineData(ClientVerification.Optional, "trusted", 200, 202)]
+    [InlineData(ClientVerification.Optional, "untrusted", 0, 0)]
+    [InlineData(ClientVerification.Required, "no certificate", 0, 0)]
+    [InlineData(ClientVerification.Required, "trusted", 200, 202)]
+    [InlineData(ClientVerification.Required, "untrusted", 0, 0)]
     public async Task Clients_are_asked_for_a_certificate_as_the_settings_say(
         ClientVerification verification,
         string client,
@@ -93,8 +95,8 @@ public sealed class Under_TLS : IDisposable
         await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock), Options(verification));
         using var certificate = client switch
         {
-            "a friend" => Client(_files),
-            "a stranger" => Client(TestCertificates.Create(Path.Combine(_folder.Path, "foreign"))),
+            "trusted" => Client(_files),
+            "untrusted" => Client(TestCertificates.Create(Path.Combine(_folder.Path, "foreign"))),
             _ => null,
         };
         Assert.Equal(look, (await SecureClient.AskAsync(api, Look, certificate))?.Code ?? 0);
@@ -144,7 +146,7 @@ public sealed class Under_TLS : IDisposable
         var second = await SerialAsync(api);
         Assert.NotEqual(first, second);
 
-        // A connection from before is answered once more, and ends.
+        // An older connection gets one more response and is then closed.
         await open.SendAsync("OPTIONS /primary HTTP/1.1\r\n\r\n");
         Assert.Contains("Connection: close", (await open.ReadToEndAsync()).Headers);
 
@@ -158,7 +160,9 @@ public sealed class Under_TLS : IDisposable
         Assert.Equal(port, api.Port);
     }
 
-    /// <summary>What comes of a garbled record is an exception of OpenSSL's own, and another one when goodbye is said.</summary>
+    /// <summary>
+    /// An invalid record makes OpenSSL throw a non-public exception, and sending close_notify throws another.
+    /// </summary>
     [Fact]
     public async Task Nothing_is_kept_of_a_client_that_sends_nonsense_after_the_handshake()
     {
@@ -181,7 +185,9 @@ public sealed class Under_TLS : IDisposable
         );
     }
 
-    /// <summary>The old lock is off, the new one does not fit: the door must not stand open.</summary>
+    /// <summary>
+    /// The reload removes the password and the new TLS settings fail. The API must not end up unprotected.
+    /// </summary>
     [Fact]
     public async Task The_password_stays_when_certificates_were_to_take_its_place_and_cannot()
     {
@@ -192,7 +198,7 @@ public sealed class Under_TLS : IDisposable
         await api.Api.ApplyAsync(Options(ClientVerification.Required), Stop);
         Assert.Equal(401, (await api.AskAsync("POST", "/reload")).Code);
 
-        // Likewise when TLS was to go and the demand for certificates was left behind.
+        // The same applies if the server certificate is removed while verify_client stays set.
         await File.WriteAllTextAsync(_files.ServerKey, key, Stop);
         await api.Api.ApplyAsync(Options(ClientVerification.Required), Stop);
         await api.Api.ApplyAsync(
@@ -234,7 +240,7 @@ public sealed class Under_TLS : IDisposable
         Assert.Null(await SecureClient.AskAsync(api, Look, certificate));
         await HasWarnedAsync(2);
         Assert.Matches(
-            $"No TLS connection with 127.0.0.1: the certificate of serial number {certificate.SerialNumber} is not accepted: .*expired",
+            $"TLS handshake with 127.0.0.1 failed: the certificate of serial number {certificate.SerialNumber} is not accepted: .*expired",
             log.Of(LogLevel.Warning)[1]
         );
 
@@ -284,7 +290,7 @@ public sealed class Under_TLS : IDisposable
             },
             Stop
         );
-        Assert.Equal("http://127.0.0.1:0/patroni", api.Api.ApiUrl); // it could not
+        Assert.Equal("http://127.0.0.1:0/patroni", api.Api.ApiUrl); // The TLS settings were rejected.
         Assert.Equal(200, (await api.AskAsync("GET", "/")).Code);
 
         await api.Api.ApplyAsync(Options(ClientVerification.None), Stop);
@@ -307,7 +313,9 @@ public sealed class Under_TLS : IDisposable
         {
             Tls = Tls(ClientVerification.None) with { CertificateFile = "/nowhere" },
         };
-        var refusal = await Assert.ThrowsAsync<ConfigurationException>(() => RunningApi.StartAsync(null, options));
+        var refusal = await Assert.ThrowsAsync<ConfigurationException>(() =>
+            RunningApi.StartAsync(status: null, options)
+        );
         Assert.StartsWith(
             "restapi.certfile = '/nowhere': the file cannot be read: ",
             refusal.Message,
@@ -329,7 +337,7 @@ public sealed class Under_TLS : IDisposable
             idle.Add(await api.ConnectAsync());
         }
 
-        await idle[0].SendAsync("GET / HTTP/1.0\r\n\r\n"u8.ToArray()); // plain HTTP: refused at once
+        await idle[0].SendAsync("GET / HTTP/1.0\r\n\r\n"u8.ToArray()); // Plain HTTP is rejected at once.
         await Eventually.HoldsAsync(
             "the others to be open",
             TimeSpan.FromSeconds(20),
@@ -340,7 +348,7 @@ public sealed class Under_TLS : IDisposable
         Assert.Equal(200, (await SecureClient.AskAsync(api, Look))!.Code);
         Assert.True(
             RunningApi.Clock.GetElapsedTime(began) < TimeSpan.FromSeconds(5),
-            "a check had to wait for silent clients"
+            "a health check had to wait for idle clients"
         );
         await Eventually.HoldsAsync(
             "all to be dropped",

@@ -14,7 +14,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Tests.Runtime;
 
 /// <summary>
-/// An agent was restarted over a running server, and etcd takes so long that the loop and the REST API begin before it shows who has this name.
+/// The agent has restarted while PostgreSQL is running. etcd is so slow that the HA loop and the REST API start before
+/// the name check can complete.
 /// </summary>
 public sealed class A_name_that_two_may_have : IDisposable
 {
@@ -40,7 +41,10 @@ public sealed class A_name_that_two_may_have : IDisposable
         Assert.False(_leases.IsNameUnclear);
     }
 
-    /// <summary>With <c>verify_client: required</c> and no certificate under <c>ctl</c>, or with one that has run out, the own API refuses its own agent.</summary>
+    /// <summary>
+    /// With <c>verify_client: required</c> and a missing or expired <c>ctl</c> certificate, the API rejects its own
+    /// agent.
+    /// </summary>
     [Fact]
     public async Task Is_this_agents_own_when_its_own_API_refuses_its_certificate()
     {
@@ -72,12 +76,12 @@ public sealed class A_name_that_two_may_have : IDisposable
         other.Start();
         var answer = AnswerAsync(other);
         Assert.True(await IsTakenAsync(((IPEndPoint)other.LocalEndpoint).Port));
-        Assert.True(_leases.IsNameUnclear); // until the process ends, the leader key is not taken for its own
+        Assert.True(_leases.IsNameUnclear); // The agent must not take over the leader lock before it exits.
         await answer;
     }
 
-    /// <summary>Whether the loop is told to end.</summary>
-    /// <param name="publishes">The port in the address of this agent.</param>
+    /// <summary>Returns whether the check would make the HA loop exit.</summary>
+    /// <param name="publishes">The port in this agent's own API URL.</param>
     private async Task<bool> IsTakenAsync(int port, string scheme = "http", int publishes = 1)
     {
         var member = new Member

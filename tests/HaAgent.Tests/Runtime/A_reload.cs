@@ -41,7 +41,7 @@ public sealed class A_reload : IDisposable
 
         await ReloadAsync(settings);
 
-        Assert.Equal(["begins", "server", "shells", "ends"], _witness.Calls);
+        Assert.Equal(["begins", "server", "components", "ends"], _witness.Calls);
         Assert.Equal(LogLevel.Debug, _witness.Options!.Log.Level);
         var server = PostgresEffectiveConfiguration.Build(_witness.Options.Postgres, _witness.Dynamic!);
         Assert.Equal("8MB", server.Parameters(isPrimary: true)["work_mem"]);
@@ -54,7 +54,7 @@ public sealed class A_reload : IDisposable
     {
         var settings = Open(Before);
         await ReloadAsync(settings);
-        Assert.Equal(["begins", "server", "shells", "ends"], _witness.Calls);
+        Assert.Equal(["begins", "server", "components", "ends"], _witness.Calls);
         Assert.Equal(1, settings.Current.Serial);
     }
 
@@ -78,7 +78,7 @@ public sealed class A_reload : IDisposable
     {
         var log = new ErrorsInLog();
         var settings = Open(Before, log);
-        _witness.Fault = new InvalidOperationException("the shell broke");
+        _witness.Fault = new InvalidOperationException("the component failed");
         await ReloadAsync(settings);
         await Eventually.HoldsAsync(
             "the fault is logged",
@@ -89,7 +89,7 @@ public sealed class A_reload : IDisposable
 
         _witness.Begin();
         await ReloadAsync(settings);
-        Assert.Equal(["begins", "server", "shells", "ends"], _witness.Calls);
+        Assert.Equal(["begins", "server", "components", "ends"], _witness.Calls);
         Assert.Single(log.Errors);
     }
 
@@ -128,7 +128,10 @@ public sealed class A_reload : IDisposable
         Write(yaml);
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _folder.Path };
         var local = LocalConfiguration.Load(_folder.File("haagent.yml"), environment);
-        return new(AgentOptions.Load(local, environment), log ?? NullLogger.Instance) { User = _witness };
+        return new SettingsSource(AgentOptions.Load(local, environment), log ?? NullLogger.Instance)
+        {
+            User = _witness,
+        };
     }
 
     private void Write(string yaml) => File.WriteAllText(_folder.File("haagent.yml"), yaml);
@@ -146,7 +149,7 @@ public sealed class A_reload : IDisposable
         public TaskCompletionSource Ended { get; private set; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Thrown by the next take-over.</summary>
+        /// <summary>If set, <see cref="TakeOverAsync"/> throws this exception.</summary>
         public Exception? Fault { get; set; }
 
         public JsonObject? Dynamic { get; private set; }
@@ -171,7 +174,7 @@ public sealed class A_reload : IDisposable
         public async Task TakeOverAsync(AgentOptions reloaded)
         {
             await Task.Yield();
-            Calls.Add("shells");
+            Calls.Add("components");
             Options = reloaded;
             if (Fault is { } fault)
             {

@@ -21,7 +21,7 @@ public sealed class Alarms : IDisposable
     public async Task Fire_in_their_order_on_their_own_thread_and_never_early()
     {
         var begun = Instant.Now(_alarms);
-        using var late = Set("late", 1000); // long after the others, also when this thread is held up between two lines
+        using var late = Set("late", 1000); // Late enough even if this thread stalls between statements.
         using var now = Set("now", 0);
         using var early = Set("early", 20);
         await Eventually.HoldsAsync(
@@ -82,7 +82,7 @@ public sealed class Alarms : IDisposable
             Name = "loop",
         };
         sleeping.Start();
-        Assert.True(sleeping.Join(Soon), "the loop sleeps for ever");
+        Assert.True(sleeping.Join(Soon), "the event loop did not wake up");
         Assert.Equal([(false, "loop"), (true, "loop"), (true, "loop"), (false, "loop")], woken);
 
         async Task SleepAsync(Instant until) =>

@@ -116,6 +116,6 @@ public sealed class LastGoodSettingsTests : IDisposable
             """
         );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _folder.Path };
-        return new(AgentOptions.Load(LocalConfiguration.Load(file, environment), environment), _log);
+        return new SettingsSource(AgentOptions.Load(LocalConfiguration.Load(file, environment), environment), _log);
     }
 }

@@ -58,8 +58,8 @@ public class NameEvidenceTests
 
     [Theory]
     [InlineData(19, 1ul, true)]
-    [InlineData(15, 1ul, false)] // only rounding
-    [InlineData(19, 2ul, false)] // a new etcd leader has restarted the TTL
+    [InlineData(15, 1ul, false)] // The difference is within the rounding tolerance.
+    [InlineData(19, 2ul, false)] // A new etcd leader has restarted the TTL.
     public void DetectsRenewal_WhenExpiryMovesWithinOneRaftTerm(int remaining, ulong term, bool expected)
     {
         var detector = new RenewalDetector();

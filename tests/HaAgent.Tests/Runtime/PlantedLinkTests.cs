@@ -10,7 +10,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Runtime;
 
-/// <summary>A link is at the path of one of the agent's own files. Its target must not change.</summary>
+/// <summary>
+/// Another user has placed a link at the path of one of the agent's files. The agent must not write through it.
+/// </summary>
 public sealed class PlantedLinkTests : IDisposable
 {
     private const string Data = "/nowhere/data";

@@ -36,11 +36,11 @@ public class The_start_of_a_guard
         var agent = Program(folder, "haagent");
         File.WriteAllText(folder.File("haagent-guard"), "for another machine");
         var start = new GuardStart(NullLogger.Instance, agent);
-        Assert.Null(start.Start(folder.File("word")));
+        Assert.Null(start.Start(folder.File("deadline")));
         Assert.Equal(agent, Started(start, folder));
     }
 
-    /// <summary>One that stands still as soon as it runs.</summary>
+    /// <summary>Creates a script that suspends itself as soon as it runs.</summary>
     private static string Program(TempFolder folder, string name)
     {
         var file = folder.File(name);
@@ -49,13 +49,13 @@ public class The_start_of_a_guard
         return file;
     }
 
-    /// <summary>Which program was started; it is ended.</summary>
+    /// <summary>Starts a guard, kills it, and returns the path of the executable that was used.</summary>
     private static string Started(GuardStart start, TempFolder folder)
     {
-        using var guard = start.Start(folder.File("word"));
+        using var guard = start.Start(folder.File("deadline"));
         Assert.NotNull(guard);
         var words = File.ReadAllText($"/proc/{guard.Pid}/cmdline").Split('\0');
         guard.Kill();
-        return words[1]; // after the shell
+        return words[1]; // The first argument is the shell.
     }
 }

@@ -19,7 +19,7 @@ public class The_switch_of_the_guard
     [Fact]
     public void Is_refused_when_it_is_neither_on_nor_off()
     {
-        var error = Assert.Throws<ConfigurationException>(() => Load("haagent: {guard: sometimes}", null));
+        var error = Assert.Throws<ConfigurationException>(() => Load("haagent: {guard: sometimes}", variable: null));
         Assert.Equal("haagent.guard = 'sometimes': must be on or off.", error.Message);
     }
 

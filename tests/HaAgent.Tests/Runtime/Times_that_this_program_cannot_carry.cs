@@ -7,16 +7,18 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Runtime;
 
-/// <summary>The steps of docs/safety.md, asked before anything is started and of each change.</summary>
+/// <summary>
+/// The safety proof of docs/safety.md is checked at startup and for every change of the timing settings.
+/// </summary>
 public sealed class Times_that_this_program_cannot_carry : IDisposable
 {
-    /// <summary>As if somebody had let the agent's alarms be late by so much.</summary>
+    /// <summary>Simulates a code change that allows the agent's alarms to be three seconds late.</summary>
     private static readonly SafetyConstants Edited = SettingsSource.OwnConstants with
     {
         LatestAlarm = TimeSpan.FromSeconds(3),
     };
 
-    private readonly TempFolder _folder = TempFolder.Create("times");
+    private readonly TempFolder _folder = TempFolder.Create("timing");
 
     public void Dispose() => _folder.Dispose();
 
@@ -71,7 +73,7 @@ public sealed class Times_that_this_program_cannot_carry : IDisposable
             """
         );
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _folder.Path };
-        return new(
+        return new SettingsSource(
             AgentOptions.Load(LocalConfiguration.Load(file, environment), environment),
             NullLogger.Instance,
             Edited

@@ -42,7 +42,7 @@ public sealed class Callbacks : IDisposable
         Tell(CallbackKind.OnReload, PostgresRole.Replica, _folder.Gated("reload"));
         await _folder.HasAsync("reload begins");
         Tell(CallbackKind.OnRoleChange, PostgresRole.Primary, _folder.Gated("change"));
-        await _folder.HasAsync("change begins"); // beside it
+        await _folder.HasAsync("change begins"); // It runs concurrently with on_reload.
 
         Tell(CallbackKind.OnReload, PostgresRole.Primary, _folder.Writing("second reload"));
         Tell(CallbackKind.OnStart, PostgresRole.Primary, _folder.Writing("start"));
@@ -56,7 +56,9 @@ public sealed class Callbacks : IDisposable
         );
     }
 
-    /// <summary>A script that goes by the role would take the address back, or give it away.</summary>
+    /// <summary>
+    /// A script that acts on the outdated role could wrongly acquire or release a virtual IP address.
+    /// </summary>
     [Theory]
     [InlineData(PostgresRole.Primary, CallbackKind.OnStop, PostgresRole.Primary)]
     [InlineData(PostgresRole.Primary, CallbackKind.OnRoleChange, PostgresRole.Replica)]
@@ -70,12 +72,12 @@ public sealed class Callbacks : IDisposable
         Tell(CallbackKind.OnStart, PostgresRole.Replica, _folder.Gated("start"));
         await _folder.HasAsync("start begins");
         Tell(CallbackKind.OnReload, role, _folder.Writing("old reload"));
-        Tell(kind, next, _folder.Writing("news"));
+        Tell(kind, next, _folder.Writing("state change"));
         _folder.Open("start");
-        await _folder.HasAsync("news");
+        await _folder.HasAsync("state change");
         Tell(CallbackKind.OnReload, next, _folder.Writing("new reload"));
         await _folder.HasAsync("new reload");
-        Assert.Equal(["start begins", "start ends", "news", "new reload"], _folder.Lines);
+        Assert.Equal(["start begins", "start ends", "state change", "new reload"], _folder.Lines);
     }
 
     [Fact]
@@ -87,21 +89,21 @@ public sealed class Callbacks : IDisposable
         await _folder.HasAsync("start begins");
         queue.Tell(new(CallbackKind.OnStop, PostgresRole.Primary), _folder.Writing("stop"), TimeSpan.FromHours(1));
 
-        // Longer than a script waits for the end of its last run.
+        // Wait longer than the runner waits for its previous run to exit.
         await Task.Delay(TimeSpan.FromSeconds(30), clock, TestContext.Current.CancellationToken);
         _folder.Open("start");
         await _folder.HasAsync("stop");
         Assert.Equal(["start begins", "start ends", "stop"], _folder.Lines);
     }
 
-    /// <summary>An address must not be taken on the word of an hour ago.</summary>
+    /// <summary>A script must not acquire a virtual IP address because of an outdated event.</summary>
     [Fact]
     public async Task That_tell_of_a_primary_are_dropped_when_its_end_waits_behind_them()
     {
         Tell(CallbackKind.OnStart, PostgresRole.Replica, _folder.Gated("start"));
         Tell(CallbackKind.OnRoleChange, PostgresRole.Primary, _folder.Writing("primary"));
         Tell(CallbackKind.OnStop, PostgresRole.Primary, _folder.Writing("stop"));
-        Tell(CallbackKind.OnRoleChange, PostgresRole.Replica, []); // nobody wants to hear it
+        Tell(CallbackKind.OnRoleChange, PostgresRole.Replica, []); // No script is configured for this event.
         Tell(CallbackKind.OnRoleChange, PostgresRole.Primary, _folder.Writing("primary again"));
         _folder.Open("start");
         await _queue.EndAsync(Long);
@@ -123,7 +125,7 @@ public sealed class Callbacks : IDisposable
     private void Tell(CallbackKind kind, PostgresRole role, ImmutableArray<string> command, TimeSpan? limit = null) =>
         _queue.Tell(new(kind, role), command, limit ?? Long);
 
-    /// <summary>Its timers run a hundred times as fast as the wall's.</summary>
+    /// <summary>A clock whose timers run a hundred times faster than real time.</summary>
     private sealed class FastClock : TimeProvider
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

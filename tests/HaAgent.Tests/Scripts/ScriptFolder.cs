@@ -3,7 +3,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.Tests.Scripts;
 
-/// <summary>Shell scripts that write down what they do, and wait for a gate to be opened where a test says so.</summary>
+/// <summary>
+/// Builds shell commands that record their progress in a journal file, and that can block until the test releases them.
+/// </summary>
 internal sealed class ScriptFolder : IDisposable
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(20);
@@ -16,13 +18,13 @@ internal sealed class ScriptFolder : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    /// <summary>Writes "name begins", and "name ends" when its gate is open.</summary>
+    /// <summary>A command that writes "NAME begins", waits for <see cref="Open"/>, and writes "NAME ends".</summary>
     public ImmutableArray<string> Gated(string name) =>
         Shell(
             $"echo '{name} begins' >> '{Journal}'; while [ ! -e '{Gate(name)}' ]; do sleep 0.01; done; echo '{name} ends' >> '{Journal}'"
         );
 
-    /// <summary>Writes one line.</summary>
+    /// <summary>A command that writes one line to the journal.</summary>
     public ImmutableArray<string> Writing(string line) => Shell($"echo \"{line}\" >> '{Journal}'");
 
     public static ImmutableArray<string> Shell(string script) => ["/bin/sh", "-c", script];

@@ -8,10 +8,12 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Tests.Setup;
 
-/// <summary>The second half of <c>--validate-config</c>: what a start with this file would stumble over.</summary>
+/// <summary>
+/// Tests the second stage of <c>--validate-config</c>, which finds the errors that would prevent a start.
+/// </summary>
 public sealed class A_rehearsal_of_the_start : IDisposable
 {
-    private readonly TempFolder _folder = TempFolder.Create("rehearsal");
+    private readonly TempFolder _folder = TempFolder.Create("dry-run");
 
     public void Dispose() => _folder.Dispose();
 
@@ -73,7 +75,9 @@ public sealed class A_rehearsal_of_the_start : IDisposable
     public async Task Names_what_a_start_would_refuse(string change, string expected) =>
         Assert.StartsWith(expected, Assert.Single(await ProblemsAsync(change)), StringComparison.Ordinal);
 
-    /// <summary>The server starts all the same: a script that validates before it starts the agent must not end there.</summary>
+    /// <summary>
+    /// The server would still start, so a script that validates before it starts the agent must not fail.
+    /// </summary>
     [Theory]
     [InlineData(
         """{ "bootstrap": { "dcs": { "postgresql": { "parameters": { "max_connections": 20 } } } } }""",
@@ -142,9 +146,13 @@ public sealed class A_rehearsal_of_the_start : IDisposable
                   "scope": "demo", "name": "a",
                   "etcd3": { "hosts": "127.0.0.1:2379" },
                   "postgresql": {
-                    "listen": "127.0.0.1:{{Ports.Lease()}}", "data_dir": "{{_folder.Path}}/data", "pgpass": "{{_folder.Path}}/pgpass",
+                    "listen": "127.0.0.1:{{Ports.Lease()}}", "data_dir": "{{_folder.Path}}/data",
+                    "pgpass": "{{_folder.Path}}/pgpass",
                     "bin_dir": "{{PostgresInstallation.BinDirectory}}",
-                    "authentication": { "superuser": { "username": "postgres" }, "replication": { "username": "replicator" } }
+                    "authentication": {
+                      "superuser": { "username": "postgres" },
+                      "replication": { "username": "replicator" }
+                    }
                   }
                 }
                 """
@@ -152,7 +160,7 @@ public sealed class A_rehearsal_of_the_start : IDisposable
             .AsObject();
         MergePatch.Apply(root, JsonNode.Parse(change)!.AsObject());
         var file = Path.Combine(_folder.Path, "a.yml");
-        File.WriteAllText(file, root.ToJsonString()); // JSON is YAML
+        File.WriteAllText(file, root.ToJsonString()); // JSON is valid YAML.
         var local = LocalConfiguration.Load(file, new Dictionary<string, string>());
         return StartRehearsal.RunAsync(local, known, ignoreListenPort: true, TestContext.Current.CancellationToken);
     }

@@ -68,7 +68,8 @@ public sealed class A_sample_configuration : IDisposable
         );
         Assert.Equal("10.0.0.1:2379", (string?)root["etcd3"]!["hosts"]![0]);
         Assert.DoesNotContain("secret", run.Err, StringComparison.Ordinal);
-        Assert.Contains("postgresql.authentication.replication.password", run.Err, StringComparison.Ordinal); // is still to be filled in
+        // This password is still a placeholder.
+        Assert.Contains("postgresql.authentication.replication.password", run.Err, StringComparison.Ordinal);
         Assert.Contains($"haagent --validate-config {ShellText.Quote(file)}", run.Err, StringComparison.Ordinal);
     }
 
@@ -81,7 +82,7 @@ public sealed class A_sample_configuration : IDisposable
         var run = await RunAsync("--generate-sample-config", file);
 
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith($"{file} is there already", run.Err, StringComparison.Ordinal);
+        Assert.StartsWith($"{file} already exists", run.Err, StringComparison.Ordinal);
         Assert.Equal("scope: precious\n", await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken));
     }
 

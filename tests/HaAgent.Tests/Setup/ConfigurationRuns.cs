@@ -12,8 +12,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Setup;
 
-/// <summary>Takes one configuration file through validation, a start and a reload, as the program does.</summary>
-/// <remarks>Each method returns the error text, or an empty string. Other exceptions are passed on.</remarks>
+/// <summary>Runs one configuration file through validation, a start and a reload, using the agent's own code.</summary>
+/// <remarks>
+/// Each of these methods returns the configuration error, or an empty string. Other exceptions propagate.
+/// </remarks>
 internal sealed class ConfigurationRuns : IDisposable
 {
     private readonly TempFolder _folder = TempFolder.Create("config");
@@ -64,7 +66,7 @@ internal sealed class ConfigurationRuns : IDisposable
     {
         var root = Valid;
         MergePatch.Apply(root, Parse(patch));
-        System.IO.File.WriteAllText(File, JsonText.Spaced(root)); // JSON is YAML
+        System.IO.File.WriteAllText(File, JsonText.Spaced(root)); // JSON is valid YAML.
     }
 
     public Task<string> ValidateAsync() =>

@@ -56,7 +56,7 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
         "",
     ];
 
-    /// <summary>The programs are missing, so that validation starts no process.</summary>
+    /// <summary>The PostgreSQL executables are missing, so validation starts no process.</summary>
     private readonly ConfigurationRuns _runs = new(binDirectory: "/nowhere");
 
     public void Dispose() => _runs.Dispose();

@@ -5,7 +5,9 @@ namespace HaAgent.Tests.Setup;
 
 public class VersionTests
 {
-    /// <summary>Libraries and tests have the version 0.0.0. The program must report its own instead.</summary>
+    /// <summary>
+    /// Libraries and tests have the version 0.0.0. The executable must report its own version instead.
+    /// </summary>
     [Fact]
     public async Task AgentReportsTheVersionOfTheBuild()
     {

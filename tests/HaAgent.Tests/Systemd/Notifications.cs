@@ -51,7 +51,7 @@ public class Notifications
     [InlineData("/no/such/socket")]
     public void Are_no_matter_without_a_manager(string? name)
     {
-        using var notify = new SdNotify(name, null);
+        using var notify = new SdNotify(name, watchdogMicroseconds: null);
         Assert.False(notify.Ready());
         Assert.Null(notify.WatchdogInterval);
     }
@@ -63,7 +63,7 @@ public class Notifications
         var name = Path.Join(folder.Path, "notify");
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         manager.Bind(new UnixDomainSocketEndPoint(name));
-        using var notify = new SdNotify(name, null);
+        using var notify = new SdNotify(name, watchdogMicroseconds: null);
         var sent = Enumerable.Range(0, 10_000).Count(_ => notify.Watchdog());
         Assert.InRange(sent, 1, 9_999);
     }
@@ -73,7 +73,7 @@ public class Notifications
     {
         using var folder = TempFolder.Create("run");
         var name = Path.Join(folder.Path, "notify");
-        using var notify = new SdNotify(name, null);
+        using var notify = new SdNotify(name, watchdogMicroseconds: null);
         Assert.False(notify.Ready());
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified)
         {
@@ -92,7 +92,7 @@ public class Notifications
         var name = Path.Join(folder.Path, "notify");
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         manager.Bind(new UnixDomainSocketEndPoint(name));
-        using var notify = new SdNotify(name, null);
+        using var notify = new SdNotify(name, watchdogMicroseconds: null);
         var pool = new Queue<Action>();
         var clock = new ManualClock();
         var sign = new SignOfLife(notify, clock, pool.Enqueue);

@@ -16,8 +16,8 @@ public sealed class The_state_of_the_service : IAsyncDisposable
 
     public The_state_of_the_service()
     {
-        _manager = new(_folder.File("notify"));
-        _state = new(new SdNotify(_manager.Path, "120000000"), TimeProvider.System, NullLogger.Instance);
+        _manager = new NotifySocket(_folder.File("notify"));
+        _state = new ServiceStatus(new SdNotify(_manager.Path, "120000000"), TimeProvider.System, NullLogger.Instance);
     }
 
     public async ValueTask DisposeAsync()
@@ -31,7 +31,7 @@ public sealed class The_state_of_the_service : IAsyncDisposable
     public async Task Is_ready_with_the_first_turn_alive_with_every_one_and_described_when_it_changes()
     {
         Assert.False(_state.FirstTurn.IsCompleted);
-        HostSays(ServiceState.Ready); // it knows nothing of turns: an agent that refuses to start would count as started
+        HostSays(ServiceState.Ready); // Must be ignored, or an agent that refuses to start would count as started.
         _state.TurnCompleted("waiting", LoopWait);
         Assert.True(_state.FirstTurn.IsCompleted);
         HostSays(ServiceState.Ready);

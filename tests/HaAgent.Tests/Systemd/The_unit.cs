@@ -4,14 +4,14 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Systemd;
 
-/// <summary>What is shipped for systemd, as systemd reads it.</summary>
+/// <summary>Checks the shipped systemd unit, including with <c>systemd-analyze</c>.</summary>
 [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
 public class The_unit
 {
     private const string DropIn = "before-systemd-253.conf";
 
     /// <summary>
-    /// What an older systemd says of the unit's own line before it reads the drop-in, which takes the line's place.
+    /// An older systemd logs this for the unit's <c>Type=</c> line before it reads the drop-in that overrides the line.
     /// </summary>
     private const string TypeNotKnown = "Failed to parse service type, ignoring: notify-reload";
 
@@ -45,19 +45,21 @@ public class The_unit
         Assert.Equal(await KnowsNotifyReloadAsync() ? [] : [TypeNotKnown], await ComplaintsAsync(dropIn));
         Assert.Contains("\nType=notify\n", dropIn, StringComparison.Ordinal);
 
-        // That systemd reads it there at all:
+        // A deliberate typo proves that systemd reads the drop-in.
         var misspelt = await ComplaintsAsync(dropIn.Replace("ExecReload=", "ExecReloaf=", StringComparison.Ordinal));
         Assert.Contains(misspelt, complaint => complaint.Contains("'ExecReloaf'", StringComparison.Ordinal));
     }
 
-    /// <summary>What <c>systemd-analyze verify</c> says of the unit in a system that has nothing else, without the places.</summary>
+    /// <summary>
+    /// Returns the warnings of <c>systemd-analyze verify</c> in an otherwise empty root, without their file locations.
+    /// </summary>
     private static async Task<IReadOnlyList<string>> ComplaintsAsync(string? dropIn)
     {
         using var root = TempFolder.Create("root");
         var units = Directory.CreateDirectory(root.File("etc/systemd/system")).FullName;
         foreach (var target in (string[])["sysinit", "basic", "shutdown", "network-online", "multi-user"])
         {
-            Put(Path.Join(units, target + ".target"), "[Unit]\nDescription=stands for the system's own\n");
+            Put(Path.Join(units, target + ".target"), "[Unit]\nDescription=stub\n");
         }
 
         foreach (var program in (string[])["usr/bin/haagent", "bin/kill"])
@@ -89,7 +91,7 @@ public class The_unit
 
     private static async Task<bool> KnowsNotifyReloadAsync()
     {
-        // systemd 252 (252.38-1~deb12u1)
+        // The output begins like this: systemd 252 (252.38-1~deb12u1)
         var version = await Command.RunAsync(InstalledPrograms.SystemdAnalyze, ["--version"], Soon);
         var words = version.OrThrow().Out.Split(' ');
         return int.Parse(words[1].Split('.', '~', '-')[0], CultureInfo.InvariantCulture) >= 253;

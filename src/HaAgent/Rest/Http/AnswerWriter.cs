@@ -4,11 +4,11 @@ using System.IO.Pipelines;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Sends the answers of one connection in the form of this API instead of Kestrel's.</summary>
+/// <summary>Replaces Kestrel's output on one connection with responses in Patroni's format.</summary>
 /// <remarks>
-/// Load balancers expect the answers of Patroni: a status line in the version of the request, and nothing else after a health check. Kestrel
-/// always writes HTTP/1.1, and the date. So its output is not sent. It only tells that an answer is due, whether the connection ends with it,
-/// and, by its status code, why Kestrel has refused a request.
+/// Load balancers expect a status line with the HTTP version of the request, and no headers in the response to a health
+/// check. Kestrel always writes HTTP/1.1 and a Date header, so its output is discarded. That output only indicates that
+/// a response is due, whether the connection closes, and the status code if Kestrel rejected the request.
 /// </remarks>
 internal sealed class AnswerWriter(PipeWriter wire, ReplyWriter form) : PipeWriter
 {
@@ -20,7 +20,7 @@ internal sealed class AnswerWriter(PipeWriter wire, ReplyWriter form) : PipeWrit
 
     public override long UnflushedBytes => _kestrels.WrittenCount;
 
-    /// <summary>What goes out when Kestrel ends the request.</summary>
+    /// <summary>Sets the response to send when Kestrel completes the request.</summary>
     public void Prepare(HttpReply answer, bool isHttp11) => (_answer, _isHttp11) = (answer, isHttp11);
 
     /// <summary>Sends an error page now, for a request that Kestrel is about to drop without a reply.</summary>
@@ -41,7 +41,7 @@ internal sealed class AnswerWriter(PipeWriter wire, ReplyWriter form) : PipeWrit
         var head = _kestrels.WrittenSpan;
         if (head.StartsWith("HTTP/1.1 100 "u8))
         {
-            wire.Write(head); // the client waits for it before it sends a body
+            wire.Write(head); // The client waits for "100 Continue" before it sends the body.
         }
         else if (!head.IsEmpty && _answer is { } answer)
         {
@@ -61,7 +61,10 @@ internal sealed class AnswerWriter(PipeWriter wire, ReplyWriter form) : PipeWrit
 
     public override void Complete(Exception? exception = null) => wire.Complete(exception);
 
-    /// <summary>To a client of HTTP/2 it writes a frame of that protocol.</summary>
+    /// <summary>
+    /// Converts Kestrel's rejection to an error page. Output without a status line is the HTTP/2 frame that Kestrel
+    /// sends to an HTTP/2 client.
+    /// </summary>
     private static HttpReply Refusal(ReadOnlySpan<byte> head) =>
         head.StartsWith("HTTP/1.1 "u8) && Utf8Parser.TryParse(head[9..], out int code, out _)
             ? HttpReply.ErrorPage(code)

@@ -7,20 +7,21 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>An accepted socket, as Kestrel's transport connection.</summary>
+/// <summary>An accepted socket, presented to Kestrel as a transport connection.</summary>
 /// <remarks>
-/// Unlike Kestrel's socket transport, it neither reads ahead nor queues output, and continues on the REST thread after
-/// each wait. A socket error is not thrown. It aborts the connection, after which reads return 0 and writes do nothing.
+/// Unlike Kestrel's socket transport, this class neither reads ahead nor queues output, and it resumes on the REST
+/// thread after each wait. Socket errors are not thrown. They abort the connection, after which reads return 0 and
+/// writes do nothing.
 /// </remarks>
 internal sealed class ClientConnection : ConnectionContext
 {
-    /// <summary>Bytes of Kestrel's objects, the socket and one read buffer.</summary>
+    /// <summary>The estimated bytes for Kestrel's objects, the socket and one read buffer.</summary>
     public const int BaseCost = 16 << 10;
 
     /// <summary>Bytes that a TLS session or handshake adds, mostly in OpenSSL.</summary>
     public const int TlsCost = 48 << 10;
 
-    /// <summary>Most replies fit, and then take one system call.</summary>
+    /// <summary>Most responses fit into this buffer, and then need only one system call.</summary>
     public const int WriteBufferSize = 16 << 10;
 
     /// <summary>A received byte is held in a buffer, and again as a UTF-16 string or in the copy of a body.</summary>
@@ -29,7 +30,9 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>The size of a TLS handshake, which <see cref="TlsCost"/> already includes.</summary>
     private const int HandshakeBytes = 4 << 10;
 
-    /// <summary>Enough for a TLS handshake and a short request.</summary>
+    /// <summary>
+    /// The number of urgent time slices of a new connection: enough for a TLS handshake and a short request.
+    /// </summary>
     private const int HealthCheckTurns = 10;
 
     private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(2);
@@ -66,7 +69,9 @@ internal sealed class ClientConnection : ConnectionContext
 
     public override IDictionary<object, object?> Items { get; set; } = new ConnectionItems();
 
-    /// <summary><see cref="HttpConnection"/> sets it, on top of <see cref="Stream"/>, before Kestrel reads.</summary>
+    /// <summary>
+    /// Set by <see cref="HttpConnection"/>, on top of <see cref="Stream"/>, before Kestrel starts reading.
+    /// </summary>
     public override IDuplexPipe Transport { get; set; } = null!;
 
     /// <inheritdoc cref="AddressOf"/>
@@ -82,17 +87,20 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>When the connection was accepted, or its last request or reply began.</summary>
     public Instant LastActive => new(Volatile.Read(ref _lastActive));
 
-    /// <summary>The client's address. An IPv4 client of a dual-stack socket has its IPv4 address.</summary>
+    /// <summary>
+    /// Returns the client address. An IPv4-mapped address of a dual-stack socket is converted to IPv4.
+    /// </summary>
     public static IPAddress AddressOf(Socket accepted)
     {
-        var address = ((IPEndPoint)accepted.RemoteEndPoint!).Address; // accept has stored it
+        // An accepted socket always has a remote endpoint.
+        var address = ((IPEndPoint)accepted.RemoteEndPoint!).Address;
         return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
     }
 
     /// <summary>Await the result to continue on the REST thread.</summary>
     /// <remarks>
-    /// Two kinds of work are urgent: that of an aborted connection, which frees memory, and the first request of an
-    /// address with few connections, which may be a health check.
+    /// Two kinds of work are urgent: the cleanup of an aborted connection, which frees memory, and the first request
+    /// from an address with few connections, which may be a health check.
     /// </remarks>
     public RestScheduler.Turn NextTurn()
     {
@@ -115,8 +123,10 @@ internal sealed class ClientConnection : ConnectionContext
         Charge();
     }
 
-    /// <summary>Ends the accounting of one request.</summary>
-    /// <param name="replyBytes">The length of the reply's body. It is charged while the client does not read.</param>
+    /// <summary>Completes the memory accounting of one request.</summary>
+    /// <param name="replyBytes">
+    /// The length of the response body, which is charged while the client is not reading.
+    /// </param>
     public void BeginReply(int replyBytes)
     {
         // Kestrel keeps the strings of a request until the next request replaces them.
@@ -159,12 +169,12 @@ internal sealed class ClientConnection : ConnectionContext
             var discarded = new byte[discardSize];
             while (await ReceiveAsync(discarded, timeout.Token) > 0)
             {
-                // Only the end of the data matters.
+                // Discard the data until the client closes the connection.
             }
         }
         catch (Exception e) when (IsSocketFailure(e) || e is OperationCanceledException)
         {
-            // The client is gone, or has had its time.
+            // The client has disconnected, or the linger timeout has expired.
         }
     }
 
@@ -197,7 +207,7 @@ internal sealed class ClientConnection : ConnectionContext
 
     private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancel)
     {
-        // An empty read only waits for data. The read that follows it takes the turn.
+        // A zero-byte read only waits for data. The read that follows it yields to the scheduler.
         var needsTurn = !buffer.IsEmpty;
         try
         {

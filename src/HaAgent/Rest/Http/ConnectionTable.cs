@@ -3,21 +3,28 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Bounds the memory, connections and concurrent actions of clients, per address and in total.</summary>
+/// <summary>
+/// Limits the memory, connections and concurrent actions of REST clients, per address and in total. An action is a
+/// request with a method other than GET, HEAD or OPTIONS.
+/// </summary>
 /// <remarks>
-/// Each connection is charged for the memory that it holds. Above a limit, an existing connection of the largest
-/// consumer is evicted. Refusing the new connection instead would lock out health checks. See ADR 35.
+/// Each connection is charged for the memory that it holds. When a limit is exceeded, an existing connection of the
+/// largest consumer is evicted. Refusing the new connection instead would lock out health checks. See
+/// docs/adr/0035-rest-load-is-bounded.md.
 /// </remarks>
 internal sealed class ConnectionTable : IDisposable
 {
     public const int MaxBytesPerAddress = 8 << 20;
     public const int MaxBytes = 16 << 20;
 
-    /// <summary>Requests other than GET, HEAD and OPTIONS in progress. Each may call the DCS.</summary>
+    /// <summary>Concurrent actions are limited because each one may call the DCS.</summary>
     public const int MaxActionsPerAddress = 32;
     public const int MaxActions = 64;
 
-    /// <summary>For the first small action of an address: a refused <c>POST /failsafe</c> demotes the leader.</summary>
+    /// <summary>
+    /// Extra capacity for the first small action of each address, because a refused <c>POST /failsafe</c> demotes the
+    /// leader.
+    /// </summary>
     private const int ReservedActions = 64;
 
     /// <summary>Each 64 KiB of a body counts as one more action, because parsed JSON is many times larger.</summary>
@@ -67,10 +74,13 @@ internal sealed class ConnectionTable : IDisposable
         }
     }
 
-    /// <summary>Whether to leave new connections in the kernel's backlog for a moment.</summary>
+    /// <summary>
+    /// Whether to leave new connections in the kernel's backlog for a moment. Resets the count of displaced addresses
+    /// when that count causes the pause.
+    /// </summary>
     /// <remarks>
-    /// Evicted connections hold memory until they are disposed. And when more addresses compete than fit, each
-    /// connection needs time to complete a request before later ones displace it.
+    /// Evicted connections hold memory until they are disposed. Also, when more addresses compete than the table can
+    /// hold, each connection needs time to complete a request before a newer one displaces it.
     /// </remarks>
     public bool TakePause()
     {
@@ -141,7 +151,7 @@ internal sealed class ConnectionTable : IDisposable
         }
     }
 
-    /// <summary>Records that a closed connection holds no memory any more.</summary>
+    /// <summary>Records that a closed connection has released its memory.</summary>
     public void Remove()
     {
         lock (_gate)
@@ -196,7 +206,8 @@ internal sealed class ConnectionTable : IDisposable
                 return null;
             }
 
-            var victim = client.Open.MinBy(entry => (entry.Actions, entry.Connection.LastActive))!; // not empty
+            // The client has at least one open connection.
+            var victim = client.Open.MinBy(entry => (entry.Actions, entry.Connection.LastActive))!;
             _displaced += client.Open.Count == 1 ? 1 : 0;
             var now = Instant.Now(_parts.Clock);
             _reconnects.RecordEviction(client.Address, wasBusy: victim.Bytes > MaxIdleCost, now);
@@ -286,7 +297,7 @@ internal sealed class ConnectionTable : IDisposable
         }
     }
 
-    /// <summary>One client address. The table's lock guards it.</summary>
+    /// <summary>The usage of one client address. Protected by the table's lock.</summary>
     internal sealed class Client(IPAddress address)
     {
         public IPAddress Address => address;
@@ -296,11 +307,14 @@ internal sealed class ConnectionTable : IDisposable
         public int Actions { get; set; }
         public Instant LastActive { get; set; }
 
-        /// <summary>Rounded to idle connections: a short request must not make an address the largest.</summary>
+        /// <summary>
+        /// The memory in units of idle connections. It is rounded so that one short request does not make an address
+        /// the largest consumer.
+        /// </summary>
         public long Weight => (Bytes + (ClientConnection.BaseCost / 2)) / ClientConnection.BaseCost;
     }
 
-    /// <summary>One connection. The table's lock guards it.</summary>
+    /// <summary>The usage of one connection. Protected by the table's lock.</summary>
     internal sealed class Entry(ClientConnection connection, Client client)
     {
         public ClientConnection Connection => connection;
@@ -309,7 +323,7 @@ internal sealed class ConnectionTable : IDisposable
         public bool IsOpen { get; set; } = true;
         public int Actions { get; set; }
 
-        /// <summary>Its address had few other connections when it was accepted.</summary>
+        /// <summary>Whether the client address had only a few other connections when this one was accepted.</summary>
         public bool IsAmongFirst { get; init; }
     }
 }

@@ -2,18 +2,18 @@ using System.Text;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>The HTML pages for errors that have no text of their own, and the reason phrases.</summary>
+/// <summary>Provides the HTTP reason phrases, and the HTML pages for errors that have no specific message.</summary>
 internal static class ErrorPages
 {
     public static HttpReply For(int code) => Page(code, Reason(code), Explanation(code));
 
-    /// <summary>400 for a body that cannot be read.</summary>
+    /// <summary>Returns a 400 page for a malformed request body.</summary>
     public static HttpReply BadBody(string problem) => Page(400, $"Invalid request body: {problem}", Explanation(400));
 
     public static HttpReply Unsupported(string method) =>
         Page(501, $"Unsupported method ('{method}')", Explanation(501));
 
-    /// <summary>The standard phrase of a status line.</summary>
+    /// <summary>Returns the standard reason phrase for a status line.</summary>
     public static string Reason(int code) =>
         code switch
         {
@@ -42,16 +42,16 @@ internal static class ErrorPages
     private static string Explanation(int code) =>
         code switch
         {
-            400 => "The request is malformed or its body is not what this endpoint takes",
-            409 => "The stored value was changed by somebody else meanwhile; repeat the request",
+            400 => "The request is malformed, or its body is not valid for this endpoint",
+            409 => "The stored value was changed concurrently; retry the request",
             411 => "The request needs a Content-Length header",
-            413 => "The body is larger than this endpoint takes",
+            413 => "The request body is too large",
             414 => "The request line is too long",
             431 => "There are too many header fields, or they are too long",
             501 => "Server does not support this operation",
-            502 => "What was asked for is not there, or could not be written",
-            503 => "What was asked for cannot be had at present",
-            505 => "This server speaks HTTP/1",
+            502 => "The requested data does not exist or could not be written",
+            503 => "The requested data is currently unavailable",
+            505 => "This server supports only HTTP/1.0 and HTTP/1.1",
             _ => Reason(code),
         };
 
@@ -73,13 +73,13 @@ internal static class ErrorPages
             </html>
 
             """;
-        return new(code, ReplyShape.ErrorPage, "text/html;charset=utf-8", Encoding.UTF8.GetBytes(html))
+        return new HttpReply(code, ReplyShape.ErrorPage, "text/html;charset=utf-8", Encoding.UTF8.GetBytes(html))
         {
             Closes = true,
         };
     }
 
-    // Quotes stay as they are: the CLI looks for them.
+    // Quotes are not escaped, because the CLI searches for a message that contains them.
     private static string WithoutMarkup(string text) =>
         text.Replace("&", "&amp;", StringComparison.Ordinal)
             .Replace("<", "&lt;", StringComparison.Ordinal)

@@ -3,25 +3,26 @@ using System.IO.Pipelines;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Looks at the first request of a connection before Kestrel does, and at no later one.</summary>
+/// <summary>Inspects the first request of a connection before Kestrel parses it.</summary>
 /// <remarks>
-/// Kestrel answers 400 to some requests that health checks send (see <see cref="OddRequest"/>), and has no setting for that. Such a request is
-/// corrected, and its answer ends the connection. So the next one is again the first of its connection, and only Kestrel decides where a request
-/// ends.
+/// Kestrel rejects some requests that health checks send with 400 (see <see cref="OddRequest"/>), and has no setting to
+/// allow them. Such a request is rewritten, and the connection is closed after the response. The next one is then again
+/// the first on its connection, so only Kestrel ever decides where a request ends.
 /// </remarks>
 internal static class FirstHead
 {
-    /// <summary>Past this Kestrel refuses a head anyway.</summary>
+    /// <summary>Kestrel rejects a longer request line and headers anyway.</summary>
     private const int MaxLength = HttpListener.MaxRequestLine + HttpListener.MaxHeaderBytes;
 
-    /// <returns>The request for Kestrel instead of what was read; null when Kestrel can read it as it is.</returns>
-    /// <exception cref="OperationCanceledException">The head did not come in time.</exception>
+    /// <summary>Reads until the headers of the first request are complete.</summary>
+    /// <returns>The rewritten request; null if Kestrel can parse the original.</returns>
+    /// <exception cref="OperationCanceledException">The headers did not arrive in time.</exception>
     public static async ValueTask<OddRequest?> LookAsync(PipeReader input, CancellationToken timeout)
     {
         long seen = 0;
         while (true)
         {
-            var read = await input.ReadAsync(timeout).ConfigureAwait(false);
+            var read = await input.ReadAsync(timeout);
             var buffer = read.Buffer.Slice(AfterEmptyLines(read.Buffer));
             seen = Math.Min(seen, buffer.Length);
             var isWhole = IsWhole(buffer, seen);
@@ -33,7 +34,8 @@ internal static class FirstHead
 
             if (isWhole || read.IsCompleted || buffer.Length > MaxLength)
             {
-                input.AdvanceTo(buffer.Start, buffer.GetPosition(seen)); // the rest counts as not seen: Kestrel gets it at once
+                // Leave the rest unexamined, so that Kestrel's first read returns at once.
+                input.AdvanceTo(buffer.Start, buffer.GetPosition(seen));
                 return null;
             }
 
@@ -42,7 +44,7 @@ internal static class FirstHead
         }
     }
 
-    /// <summary>Empty lines before a request mean nothing (RFC 9112, 2.2). Nobody else gets to see them.</summary>
+    /// <summary>Skips the empty lines before a request, which must be ignored (RFC 9112, section 2.2).</summary>
     private static SequencePosition AfterEmptyLines(in ReadOnlySequence<byte> buffer)
     {
         var reader = new SequenceReader<byte>(buffer);
@@ -51,7 +53,7 @@ internal static class FirstHead
         return reader.Position;
     }
 
-    /// <summary>There is an empty line, in what is new.</summary>
+    /// <summary>Whether the bytes that were not examined yet complete an empty line.</summary>
     private static bool IsWhole(in ReadOnlySequence<byte> buffer, long seen)
     {
         var reader = new SequenceReader<byte>(buffer.Slice(Math.Max(0, seen - 3)));

@@ -7,9 +7,11 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>What all connections of a listener share.</summary>
-/// <param name="SecureWriter">Writes to encrypted connections, which may get other extra headers.</param>
-/// <param name="ClientTimeout">For the TLS handshake, the headers of a request, and a slow client.</param>
+/// <summary>The objects and settings that all connections of a listener share.</summary>
+/// <param name="SecureWriter">Writes the responses on TLS connections, which may have different extra headers.</param>
+/// <param name="ClientTimeout">
+/// The timeout for the TLS handshake, for the request headers, and for a slow client.
+/// </param>
 internal sealed record ConnectionParts(
     Func<RestRequest, ValueTask<HttpReply>> Answer,
     ReplyWriter Writer,
@@ -21,14 +23,17 @@ internal sealed record ConnectionParts(
 {
     public required ILogger Logger { get; init; }
 
-    /// <inheritdoc cref="RestInputs.OpenFileLimit"/>
+    /// <summary>The limit on open files of the process. Clients may use at most half of them.</summary>
     public required int OpenFileLimit { get; init; }
 
-    /// <inheritdoc cref="RestInputs.ReleaseMemory"/>
+    /// <summary>Called on the thread pool a few seconds after a period of high load has ended.</summary>
     public required Action ReleaseMemory { get; init; }
 }
 
-/// <summary>One client connection: what happens before Kestrel reads HTTP from it, and how the requests that it reads are answered.</summary>
+/// <summary>
+/// Serves one client connection. Sets up TLS before Kestrel parses HTTP, and dispatches the requests that Kestrel has
+/// parsed.
+/// </summary>
 internal sealed class HttpConnection(ClientConnection client, ConnectionParts parts, CancellationToken stop)
 {
     // Wait for data with an empty buffer first, so that an idle connection holds no buffer.
@@ -54,11 +59,11 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
     private RequestTarget? _lastTarget;
     private volatile bool _isReadingBody;
 
-    /// <summary>An IPv4 address also where it came in on a dual-stack socket.</summary>
+    /// <summary>The client address, as IPv4 for an IPv4 client of a dual-stack socket.</summary>
     public IPAddress? RemoteAddress => client.Address;
 
-    /// <summary>Clients that change something must show a certificate, and this one has not.</summary>
-    /// <remarks>Depends on the current settings, also for a connection that is older than them.</remarks>
+    /// <summary>Whether actions require a client certificate and this client has not presented a trusted one.</summary>
+    /// <remarks>Uses the current TLS settings, even if the connection was opened before a reload.</remarks>
     public bool LacksCertificate =>
         parts.Tls.Current is { VerifiesClients: true } current
         && !(
@@ -67,22 +72,22 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
             && known.TrustsLike(current)
         );
 
-    /// <summary>The listener stops: answers may be cut short.</summary>
+    /// <summary>Canceled when the listener stops. Requests in progress may then be abandoned.</summary>
     public CancellationToken Stop => stop;
 
-    /// <param name="http">Kestrel's HTTP.</param>
+    /// <param name="http">Kestrel's HTTP protocol handler.</param>
     public async Task RunAsync(ConnectionDelegate http)
     {
         try
         {
-            if (await OpenAsync().ConfigureAwait(false))
+            if (await OpenAsync())
             {
-                await http(client).ConfigureAwait(false);
+                await http(client);
             }
         }
         catch (Exception e) when (e is IOException or ConnectionAbortedException or OperationCanceledException)
         {
-            // The client went away or was too slow, or the listener stops. Nobody waits for an answer.
+            // The client disconnected or timed out, or the listener is stopping. No response is needed.
         }
         finally
         {
@@ -90,10 +95,13 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         }
     }
 
-    /// <summary>Answers the request that Kestrel has read. Kestrel ends it.</summary>
+    /// <summary>
+    /// Handles one request that Kestrel has parsed. The response is sent when Kestrel completes the request.
+    /// </summary>
     public async Task AnswerAsync(IFeatureCollection features)
     {
-        await client.NextTurn(); // pipelined requests are already in the buffer, so no read has taken a turn for them
+        // Pipelined requests are already buffered, so no socket read has yielded for them.
+        await client.NextTurn();
         var read = features.GetRequiredFeature<IHttpRequestFeature>();
         if (client.IsAborted || await ReplyOrErrorAsync(read) is not { } answer)
         {
@@ -103,20 +111,24 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
 
         var isHttp11 = _odd?.IsHttp11 ?? read.Protocol == "HTTP/1.1";
         var hasOutdatedTls = _identity != parts.Tls.Current;
-        if (answer.Closes || _odd is not null || !isHttp11 || hasOutdatedTls)
+        var supportsKeepAlive = isHttp11 && _odd is null;
+        if (answer.Closes || !supportsKeepAlive || hasOutdatedTls)
         {
             features.GetRequiredFeature<IHttpResponseFeature>().Headers.Connection = "close";
         }
 
         client.BeginReply(answer.Body.Length);
-        _answers!.Prepare(answer, isHttp11); // there since the connection was opened
+        _answers!.Prepare(answer, isHttp11); // Set when the connection was opened.
     }
 
-    /// <summary>Reads the body of an action.</summary>
-    /// <exception cref="BadHttpRequestException">The request must be refused with the exception's status.</exception>
+    /// <summary>Reads the body of an action, which is any request other than GET, HEAD or OPTIONS.</summary>
+    /// <exception cref="BadHttpRequestException">
+    /// The request must be rejected with the status code of the exception.
+    /// </exception>
     public async ValueTask<byte[]> ReadBodyAsync(Stream body)
     {
-        // A slow sender must not occupy one of the few actions, nor reserve memory for data that it has not sent.
+        // A slow sender must not occupy one of the limited action slots, or reserve memory for data that it has not
+        // sent.
         client.EndAction();
         using var copy = new MemoryStream();
         await CopyBodyAsync(body, copy);
@@ -139,7 +151,7 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         finally
         {
             _isReadingBody = false;
-            await client.NextTurn(); // Kestrel resumes the reader of a chunked body on the thread pool
+            await client.NextTurn(); // Kestrel resumes the reader of a chunked body on the thread pool.
         }
     }
 
@@ -148,7 +160,7 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         if (_isReadingBody)
         {
             _isReadingBody = false;
-            await _answers!.RefuseAsync(400); // there since the connection was opened
+            await _answers!.RefuseAsync(400); // Set when the connection was opened.
             client.Abort();
         }
     }
@@ -161,7 +173,8 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         {
             if (read.Headers.TransferEncoding.Count > 0)
             {
-                // No endpoint takes a chunked body, but none may act on a request whose framing is broken.
+                // No endpoint accepts a chunked body. Read it anyway, so that a request with broken framing is never
+                // executed.
                 await CopyBodyAsync(read.Body, Stream.Null);
             }
 
@@ -203,7 +216,8 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
 
     private async ValueTask<HttpReply> ActAsync(RestRequest request, IHeaderDictionary headers)
     {
-        // Queries are exempt: Patroni accepts any bytes, and a refused health check takes the node out of service.
+        // GET, HEAD and OPTIONS skip this check: Patroni accepts any bytes, and a rejected health check takes the node
+        // out of service.
         if (!RequestEncoding.IsValid(request.Target.Raw, headers))
         {
             return HttpReply.ErrorPage(400);
@@ -225,14 +239,14 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         }
     }
 
-    /// <returns>False: the client did not get in, or went away.</returns>
+    /// <returns>False if the TLS handshake failed or the client disconnected during it.</returns>
     private async ValueTask<bool> OpenAsync()
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
         timeout.CancelAfter(parts.ClientTimeout);
         if (_identity is not null)
         {
-            // A client that sends nothing gets no TLS session.
+            // Wait for the first byte, so that an idle client does not allocate a TLS session.
             _ = await client.Stream.ReadAsync(Memory<byte>.Empty, timeout.Token);
             await client.NextTurn();
             client.BeginTls();
@@ -247,9 +261,9 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
 
         var stream = _secured?.Stream ?? client.Stream;
         var input = new RequestReader(PipeReader.Create(stream, ReaderOptions), client, RefuseTruncatedBodyAsync);
-        _pipes = new(input, PipeWriter.Create(stream, WriterOptions));
-        _odd = await FirstHead.LookAsync(input, timeout.Token).ConfigureAwait(false);
-        _answers = new(_pipes.Output, _secured is null ? parts.Writer : parts.SecureWriter);
+        _pipes = new Transport(input, PipeWriter.Create(stream, WriterOptions));
+        _odd = await FirstHead.LookAsync(input, timeout.Token);
+        _answers = new AnswerWriter(_pipes.Output, _secured is null ? parts.Writer : parts.SecureWriter);
         client.Transport = new Transport(_odd?.Before(input) ?? input, _answers);
         return true;
     }
@@ -258,7 +272,8 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
     {
         if (_pipes is not null)
         {
-            // This returns the buffers. Every reply was flushed; with an exception, the writer does not flush again.
+            // Return the buffers to the pool. Every response was already flushed, and passing an exception prevents
+            // another flush.
             await _pipes.Input.CompleteAsync();
             await _pipes.Output.CompleteAsync(new ConnectionAbortedException());
         }
@@ -271,7 +286,7 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         await client.LingerAsync(stop);
     }
 
-    /// <summary>Health checks send the same text again and again, so it is parsed only once.</summary>
+    /// <summary>Caches the parsed target, because health checks repeat the same one.</summary>
     private RequestTarget TargetOf(IHttpRequestFeature read)
     {
         if (_lastTarget is null || !ReferenceEquals(_lastTarget.Raw, read.RawTarget))

@@ -10,19 +10,21 @@ using Microsoft.Extensions.Options;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Kestrel, without the web framework above it and the host around it.</summary>
+/// <summary>An HTTP server that uses Kestrel directly, without the ASP.NET Core pipeline or host.</summary>
 internal sealed class HttpListener : IAsyncDisposable
 {
     public const int MaxRequestLine = 65536;
     public const int MaxHeaderBytes = 32768;
 
-    /// <summary>What a client usually has for the TLS handshake, for a head, and before it may be dropped for being slow.</summary>
+    /// <summary>
+    /// The default timeout for the TLS handshake and the request headers, and the grace period for a slow client.
+    /// </summary>
     public static readonly TimeSpan DefaultClientTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Between two requests. Longer than the pause between two checks of common monitors.</summary>
+    /// <summary>The keep-alive timeout. It is longer than the check interval of common monitoring tools.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(75);
 
-    /// <summary>The rate at which a client must send or read once its time is up, in bytes a second. Slower ones are disconnected.</summary>
+    /// <summary>After the grace period, a client that sends or reads more slowly than this is disconnected.</summary>
     private const int SlowestClient = 4096;
 
     private readonly CancellationTokenSource _stop = new();
@@ -37,7 +39,8 @@ internal sealed class HttpListener : IAsyncDisposable
         var options = new KestrelServerOptions
         {
             AddServerHeader = false,
-            RequestHeaderEncodingSelector = _ => Encoding.Latin1, // any byte is a letter of it: nothing to refuse
+            // Every byte is valid Latin-1, so no header value is rejected.
+            RequestHeaderEncodingSelector = _ => Encoding.Latin1,
             Limits =
             {
                 MaxRequestLineSize = MaxRequestLine,
@@ -51,13 +54,13 @@ internal sealed class HttpListener : IAsyncDisposable
             },
         };
 
-        _transport = new(backlog, parts);
-        _kestrel = new(Options.Create(options), _transport, new KestrelLogs(logs, parts.Clock));
+        _transport = new SocketTransport(backlog, parts);
+        _kestrel = new KestrelServer(Options.Create(options), _transport, new KestrelLogs(logs, parts.Clock));
     }
 
     public int ConnectionCount => _transport.ConnectionCount;
 
-    /// <summary>Where it listens, with the port that was given for 0.</summary>
+    /// <summary>The bound addresses. If port 0 was configured, they have the port that the kernel assigned.</summary>
     public IReadOnlyList<Uri> Addresses =>
         [.. (_kestrel.Features.Get<IServerAddressesFeature>()?.Addresses ?? []).Select(Reachable)];
 
@@ -74,7 +77,7 @@ internal sealed class HttpListener : IAsyncDisposable
         var listener = new HttpListener(backlog, parts, logs);
         try
         {
-            var addresses = await ResolveAsync(listen.Host, stop).ConfigureAwait(false);
+            var addresses = await ResolveAsync(listen.Host, stop);
             if (addresses is null)
             {
                 listener._kestrel.Options.ListenAnyIP(listen.Port, listener.Serve);
@@ -85,12 +88,12 @@ internal sealed class HttpListener : IAsyncDisposable
                 listener._kestrel.Options.Listen(address, listen.Port, listener.Serve);
             }
 
-            await listener._kestrel.StartAsync(new Application(), stop).ConfigureAwait(false);
+            await listener._kestrel.StartAsync(new Application(), stop);
             return listener;
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            await listener.DisposeAsync().ConfigureAwait(false);
+            await listener.DisposeAsync();
             throw new ConfigurationException(
                 $"Couldn't start a service on '{listen.Host}:{listen.Port}', please check your `restapi.listen` configuration"
                     + $" ({e.GetBaseException().Message})"
@@ -98,12 +101,12 @@ internal sealed class HttpListener : IAsyncDisposable
         }
     }
 
-    /// <summary>Closes idle connections at once and waits up to a second for answers under way.</summary>
+    /// <summary>Closes idle connections at once, and waits up to one second for requests in progress.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _stop.CancelAsync().ConfigureAwait(false);
+        await _stop.CancelAsync();
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
-        await _kestrel.StopAsync(timeout.Token).ConfigureAwait(false);
+        await _kestrel.StopAsync(timeout.Token);
         _kestrel.Dispose();
         _transport.Dispose();
         _stop.Dispose();
@@ -124,7 +127,7 @@ internal sealed class HttpListener : IAsyncDisposable
             return [address];
         }
 
-        var found = await Dns.GetHostAddressesAsync(host, stop).ConfigureAwait(false);
+        var found = await Dns.GetHostAddressesAsync(host, stop);
         return [.. found.Distinct()];
     }
 
@@ -141,7 +144,7 @@ internal sealed class HttpListener : IAsyncDisposable
         return connection.RunAsync(http);
     }
 
-    /// <summary>Below the warning level, Kestrel logs the mistakes of clients, with stack traces.</summary>
+    /// <summary>Drops Kestrel's messages below Warning, which report client errors with stack traces.</summary>
     private sealed class KestrelLogs(ILoggerFactory logs, TimeProvider clock) : ILoggerFactory
     {
         public ILogger CreateLogger(string categoryName) =>
@@ -155,7 +158,7 @@ internal sealed class HttpListener : IAsyncDisposable
         }
     }
 
-    /// <summary>What Kestrel gives its requests to: the connection that they came on.</summary>
+    /// <summary>Passes each request from Kestrel to the <see cref="HttpConnection"/> on which it arrived.</summary>
     private sealed class Application : IHttpApplication<IFeatureCollection>
     {
         public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;

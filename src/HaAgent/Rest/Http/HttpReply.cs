@@ -3,20 +3,22 @@ using System.Text;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>What shape an answer has on the wire.</summary>
+/// <summary>Determines which parts of a response are sent.</summary>
 internal enum ReplyShape
 {
-    /// <summary>The status line only: health checks by HEAD and OPTIONS, and the probes.</summary>
+    /// <summary>
+    /// Only the status line. Used for HEAD and OPTIONS health checks, <c>/liveness</c> and <c>/readiness</c>.
+    /// </summary>
     StatusOnly,
 
     /// <summary>Headers, the configured extra headers, and a body.</summary>
     Full,
 
-    /// <summary>An HTML page of the protocol layer; the configured extra headers are not added.</summary>
+    /// <summary>An HTML error page, without the configured extra headers.</summary>
     ErrorPage,
 }
 
-/// <summary>One answer, before it is put on the wire.</summary>
+/// <summary>An HTTP response before serialization.</summary>
 internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType, ReadOnlyMemory<byte> Body)
 {
     /// <summary>Keeps a browser from guessing another content type.</summary>
@@ -28,33 +30,35 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
         503,
     }.ToImmutableDictionary(code => code, code => new HttpReply(code, ReplyShape.StatusOnly, "", default));
 
-    /// <summary>A header of this answer alone, such as <c>WWW-Authenticate: ...</c>; null for none.</summary>
+    /// <summary>
+    /// An additional header line for this response, such as <c>WWW-Authenticate: ...</c>; null for none.
+    /// </summary>
     public string? Header { get; init; }
 
-    /// <summary>The connection is closed after it.</summary>
+    /// <summary>Whether the connection is closed after this response.</summary>
     public bool Closes { get; init; }
 
-    /// <summary>Status line only: 200 or 503.</summary>
+    /// <summary>Returns a response that has only a status line. The code must be 200 or 503.</summary>
     public static HttpReply Status(int code) => StatusReplies[code];
 
     public static HttpReply Json(int code, ReadOnlyMemory<byte> body) =>
         new(code, ReplyShape.Full, "application/json", body);
 
-    /// <summary>A bare sentence, as the action endpoints answer.</summary>
+    /// <summary>Returns a plain message, which is how the action endpoints respond.</summary>
     /// <remarks>
-    /// Patroni labels it <c>text/html</c>. A sentence may repeat input, so it gets that label only if it has no
-    /// character that a browser could take for markup.
+    /// Patroni sends such messages as <c>text/html</c>. A message may echo client input, so that type is used only if
+    /// the text has no character that a browser could interpret as markup.
     /// </remarks>
     public static HttpReply Text(int code, string text)
     {
         var body = Encoding.UTF8.GetBytes(text);
         return text.All(c => c is >= ' ' and <= '~' and not ('<' or '>' or '&'))
-            ? new(code, ReplyShape.Full, "text/html", body)
-            : new(code, ReplyShape.Full, "text/plain; charset=utf-8", body) { Header = NoSniff };
+            ? new HttpReply(code, ReplyShape.Full, "text/html", body)
+            : new HttpReply(code, ReplyShape.Full, "text/plain; charset=utf-8", body) { Header = NoSniff };
     }
 
     public static HttpReply ErrorPage(int code) => ErrorPages.For(code);
 
-    /// <summary>501 with the words that the CLI looks for.</summary>
+    /// <summary>Returns 501 with the message that the CLI searches for.</summary>
     public static HttpReply Unsupported(string method) => ErrorPages.Unsupported(method);
 }

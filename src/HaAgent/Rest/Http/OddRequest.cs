@@ -4,15 +4,17 @@ using System.Text;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>A request that health checks and scripts send, and that Kestrel would refuse.</summary>
+/// <summary>
+/// A request that Kestrel would reject but that health checks and scripts send, rewritten so that Kestrel accepts it.
+/// </summary>
+/// <param name="Target">The original target. Kestrel receives <c>/</c> instead.</param>
+/// <param name="IsHttp11">Whether the client uses HTTP/1.1. Kestrel always receives HTTP/1.1.</param>
+/// <param name="Head">The request line and headers that Kestrel receives.</param>
+/// <param name="ReadLength">The number of received bytes that <see cref="Head"/> replaces.</param>
 /// <remarks>
-/// HTTP/1.1 without <c>Host</c> or with one that is no host; a target that is no path; POST and PUT in HTTP/1.0 without a length. What is no HTTP/1
-/// at all is left for Kestrel to refuse.
+/// The cases are a missing or invalid <c>Host</c> header, a target that is not an ASCII path, and an HTTP/1.0 POST or
+/// PUT without a content length. Anything that is not HTTP/1.x is left for Kestrel to reject.
 /// </remarks>
-/// <param name="Target">What was asked for: Kestrel is told <c>/</c>.</param>
-/// <param name="IsHttp11">What the client speaks: Kestrel is told 1.1.</param>
-/// <param name="Head">What Kestrel is to read.</param>
-/// <param name="ReadLength">Bytes that it takes the place of.</param>
 internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] Head, int ReadLength)
 {
     private static readonly SearchValues<byte> OfNames = SearchValues.Create(
@@ -20,20 +22,17 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
     );
     private static readonly SearchValues<byte> OfAddresses = SearchValues.Create("abcdefABCDEF0123456789:."u8);
 
-    /// <param name="bytes">A whole head, and what came after it.</param>
-    /// <returns>Null: the request is in order, or so far off that it is to be refused.</returns>
+    /// <param name="bytes">The complete request line and headers, and any bytes that follow them.</param>
+    /// <returns>Null if the request is valid, or so malformed that Kestrel should reject it.</returns>
     public static OddRequest? In(ReadOnlySpan<byte> bytes)
     {
         var rest = bytes;
         var line = NextLine(ref rest);
         var (first, last) = (line.IndexOf((byte)' '), line.LastIndexOf((byte)' '));
         var isHttp11 = line.EndsWith(" HTTP/1.1"u8);
-        if (
-            first < 1
-            || last <= first
-            || !(isHttp11 || line.EndsWith(" HTTP/1.0"u8))
-            || line.Length > HttpListener.MaxRequestLine
-        )
+        var isHttp1 = isHttp11 || line.EndsWith(" HTTP/1.0"u8);
+        var hasThreeParts = first >= 1 && last > first;
+        if (!hasThreeParts || !isHttp1 || line.Length > HttpListener.MaxRequestLine)
         {
             return null;
         }
@@ -49,7 +48,7 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
         target = target.Trim((byte)' ');
         return target.IndexOfAnyInRange((byte)0, (byte)' ') >= 0
             ? null
-            : new(
+            : new OddRequest(
                 RequestTarget.Parse(Encoding.Latin1.GetString(target)),
                 isHttp11,
                 InOrder(method, ref rest),
@@ -57,7 +56,9 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
             );
     }
 
-    /// <summary>Reads the head above, and then what follows it on the connection.</summary>
+    /// <summary>
+    /// Returns a reader that yields <see cref="Head"/> and then the remaining input of the connection.
+    /// </summary>
     public PipeReader Before(PipeReader rest) => new HeadThenRest(Head, rest);
 
     private static bool AreInOrder(ReadOnlySpan<byte> fields, bool needsHost, bool needsLength)
@@ -67,7 +68,8 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
         {
             if (IsField(line, "host:"u8))
             {
-                hosts += IsHost(line[5..].Trim(" \t"u8)) ? 1 : 2;
+                // An invalid value counts as a duplicate, which fails the check below.
+                hosts += IsHost(line["host:".Length..].Trim(" \t"u8)) ? 1 : 2;
             }
 
             needsLength &= !IsField(line, "content-length:"u8) && !IsField(line, "transfer-encoding:"u8);
@@ -94,7 +96,7 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
         return head.WrittenSpan.ToArray();
     }
 
-    /// <summary>A name or an address, with or without a port; or nothing, which is a host as well.</summary>
+    /// <summary>Accepts a host name or an IP address with an optional port. An empty value is also valid.</summary>
     private static bool IsHost(ReadOnlySpan<byte> host)
     {
         var port = host.LastIndexOf((byte)':');
@@ -117,20 +119,22 @@ internal sealed record OddRequest(RequestTarget Target, bool IsHttp11, byte[] He
         return line.EndsWith("\r"u8) ? line[..^1] : line;
     }
 
-    /// <summary>Kestrel takes the head at once, for it is whole.</summary>
+    /// <summary>Returns the head in the first read. Kestrel consumes all of it, because it is complete.</summary>
     private sealed class HeadThenRest(byte[] head, PipeReader rest) : PipeReader
     {
         private bool _isHeadLeft = true;
 
         public override bool TryRead(out ReadResult result)
         {
-            result = new(new(head), isCanceled: false, isCompleted: false);
+            result = new ReadResult(new ReadOnlySequence<byte>(head), isCanceled: false, isCompleted: false);
             return _isHeadLeft || rest.TryRead(out result);
         }
 
         public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
             _isHeadLeft
-                ? new(new ReadResult(new(head), isCanceled: false, isCompleted: false))
+                ? ValueTask.FromResult(
+                    new ReadResult(new ReadOnlySequence<byte>(head), isCanceled: false, isCompleted: false)
+                )
                 : rest.ReadAsync(cancellationToken);
 
         public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);

@@ -12,7 +12,8 @@ internal sealed class ReconnectLimiter
 {
     private const int MaxAddresses = 4096;
 
-    // A token bucket, counted in time: 2,000 idle connections at once and 200 a second, or a tenth as many busy ones.
+    // A token bucket measured in time: each eviction adds its cost to a debt that drains in real time. It allows a
+    // burst of 2,000 evictions of idle connections and then 200 per second, or a tenth as many for busy ones.
     private static readonly TimeSpan MaxDebt = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleCost = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan BusyCost = TimeSpan.FromMilliseconds(50);
@@ -35,7 +36,9 @@ internal sealed class ReconnectLimiter
         _evictedAt[address] = now;
     }
 
-    /// <summary>Whether evictions are too frequent, and this address had one in the last second.</summary>
+    /// <summary>
+    /// Whether evictions are too frequent overall and this address was evicted within the last second.
+    /// </summary>
     public bool Refuses(IPAddress address, Instant now) =>
         _debtPaidAt - now > MaxDebt && _evictedAt.TryGetValue(address, out var evictedAt) && now - evictedAt < Penalty;
 }

@@ -3,9 +3,9 @@ using System.Text;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Writes answers with the header fields in Patroni's order.</summary>
+/// <summary>Serializes responses, with the headers in the same order as Patroni.</summary>
 /// <remarks>
-/// Status-only answers to HTTP/1.0 are the bare status line; to HTTP/1.1 the length goes with it, so that the
+/// A status-only response to HTTP/1.0 is just the status line. For HTTP/1.1 it includes Content-Length, so that the
 /// connection can stay open.
 /// </remarks>
 internal sealed class ReplyWriter
@@ -19,12 +19,12 @@ internal sealed class ReplyWriter
         _decor = Decor.From(server, extraHeaders);
     }
 
-    /// <summary>Other server tokens and extra headers, from the next answer on.</summary>
+    /// <summary>Replaces the Server header and the extra headers for all later responses.</summary>
     public void Redecorate(string server, IEnumerable<KeyValuePair<string, string>> extraHeaders) =>
         _decor = Decor.From(server, extraHeaders);
 
-    /// <param name="isHttp11">The client speaks HTTP/1.1; otherwise 1.0, or what could not be understood.</param>
-    /// <param name="keepOpen">Another request may follow on the connection.</param>
+    /// <param name="isHttp11">False for HTTP/1.0 and for a request that could not be parsed.</param>
+    /// <param name="keepOpen">Whether another request may follow on the connection.</param>
     public void Write(IBufferWriter<byte> output, HttpReply reply, bool isHttp11, bool keepOpen)
     {
         var close = keepOpen ? "" : "Connection: close\r\n";
@@ -52,14 +52,14 @@ internal sealed class ReplyWriter
             var lines = new StringBuilder();
             foreach (var (name, value) in extraHeaders)
             {
-                // A line break in a value would start a header, or an answer, of its own.
+                // Skip invalid headers, because a line break would inject another header or response.
                 if (!name.AsSpan().ContainsAny("\r\n: ") && name.Length > 0 && !value.AsSpan().ContainsAny("\r\n"))
                 {
                     lines.Append(name).Append(": ").Append(value).Append("\r\n");
                 }
             }
 
-            return new(server, lines.ToString());
+            return new Decor(server, lines.ToString());
         }
     }
 }

@@ -8,7 +8,10 @@ namespace HaAgent.Rest.Http;
 /// <summary>Checks the encoding of a request's target and header values.</summary>
 internal static class RequestEncoding
 {
-    /// <summary>Whether the target is well percent-encoded (RFC 3986, 2.1), and all text is UTF-8.</summary>
+    /// <summary>
+    /// Whether the target has valid percent-encoding (RFC 3986, section 2.1), and the target and headers are valid
+    /// UTF-8.
+    /// </summary>
     /// <param name="target">The bytes as received, decoded as Latin-1 like the header values.</param>
     public static bool IsValid(string target, IHeaderDictionary headers)
     {

@@ -2,12 +2,16 @@ using System.IO.Pipelines;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Kestrel's input. Reports the end of the client's data before Kestrel sees it.</summary>
+/// <summary>
+/// The reader from which Kestrel gets its input. Reports the end of the input before Kestrel sees it.
+/// </summary>
+/// <param name="ending">
+/// Kestrel closes the connection without a response if a body is truncated. This callback can send one.
+/// </param>
 /// <remarks>
-/// The input reads on demand, so it ends only when Kestrel needs more than the client has sent. Invalid TLS records end
-/// it too: OpenSSL has its own exception types for them, which Kestrel would log with a stack trace.
+/// Data is read on demand, so the input ends only when Kestrel needs more than the client has sent. An invalid TLS
+/// record also ends the input, because Kestrel would log the OpenSSL exception with a stack trace.
 /// </remarks>
-/// <param name="ending">Kestrel closes without a reply when a body is truncated. This callback can send one.</param>
 internal sealed class RequestReader(PipeReader input, ClientConnection client, Func<ValueTask> ending) : PipeReader
 {
     private static ReadResult End => new(default, isCanceled: false, isCompleted: true);
@@ -16,7 +20,7 @@ internal sealed class RequestReader(PipeReader input, ClientConnection client, F
     {
         try
         {
-            // Kestrel would go on with the pipelined requests of an aborted connection.
+            // Otherwise Kestrel would process the pipelined requests of an aborted connection.
             var read = client.IsAborted ? End : await input.ReadAsync(cancellationToken);
             if (read.IsCompleted)
             {

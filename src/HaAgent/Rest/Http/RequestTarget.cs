@@ -3,14 +3,18 @@ using System.Net;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>The target of a request, taken apart as load balancers' configurations rely on.</summary>
+/// <summary>
+/// The parsed target of a request. Parsing follows Patroni, because load balancer configurations rely on its behavior.
+/// </summary>
 /// <remarks>
-/// Scheme and host of an absolute form, <c>?query</c>, <c>#fragment</c> and the <c>;params</c> of the last segment
-/// are cut off; several leading slashes count as one; the path is neither decoded nor normalised.
+/// The path excludes the scheme and host of an absolute URL, <c>?query</c>, <c>#fragment</c>, and the <c>;params</c> of
+/// the last segment. Repeated leading slashes count as one. The path is neither decoded nor normalized.
 /// </remarks>
 internal sealed class RequestTarget
 {
-    /// <summary>Further parameters are ignored: each takes many times the memory of its text.</summary>
+    /// <summary>
+    /// Further query parameters are ignored, because each one takes many times the memory of its text.
+    /// </summary>
     private const int MaxParameters = 100;
 
     private RequestTarget(string raw, string path, string firstSegment, ImmutableDictionary<string, string> query)
@@ -26,10 +30,12 @@ internal sealed class RequestTarget
 
     public string Path { get; }
 
-    /// <summary>What selects a handler; the segments after it are ignored.</summary>
+    /// <summary>The path segment that selects the handler. Later segments are ignored.</summary>
     public string FirstSegment { get; }
 
-    /// <summary>Decoded parameters: the first value of each, without those whose value is empty.</summary>
+    /// <summary>
+    /// The decoded query parameters. Empty values are omitted, and the first value of a repeated name wins.
+    /// </summary>
     public ImmutableDictionary<string, string> Query { get; }
 
     public string? Parameter(string name) => Query.GetValueOrDefault(name);
@@ -55,7 +61,7 @@ internal sealed class RequestTarget
         path = CollapseLeadingSlashes(path);
         var name = path.TrimStart('/');
         var slash = name.IndexOf('/', StringComparison.Ordinal);
-        return new(raw, path, slash >= 0 ? name[..slash] : name, ParseQuery(query));
+        return new RequestTarget(raw, path, slash >= 0 ? name[..slash] : name, ParseQuery(query));
     }
 
     private static string CollapseLeadingSlashes(string text)

@@ -4,36 +4,39 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>One request: what was asked, who asks, and the body on demand.</summary>
+/// <summary>One HTTP request. The body is read on demand.</summary>
 internal sealed class RestRequest(IHttpRequestFeature read, RequestTarget target, HttpConnection connection)
 {
-    /// <summary>Larger bodies are refused.</summary>
+    /// <summary>Larger bodies are rejected.</summary>
     public const int MaxBody = 1 << 20;
 
     public string Method => read.Method;
 
     public RequestTarget Target => target;
 
-    /// <summary>Null: no such header, hence no body that could be read.</summary>
+    /// <summary>Null if the header is absent, in which case the body cannot be read.</summary>
     public long? ContentLength => read.Headers.ContentLength;
 
-    /// <summary>Null: no such header.</summary>
+    /// <summary>The first Authorization header; null if there is none.</summary>
     public string? Authorization => read.Headers.Authorization is [{ } first, ..] ? first : null;
 
     /// <summary>The values of a header, separated by commas; null if it is absent.</summary>
     public string? Header(string name) => read.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
 
-    /// <summary>An IPv4 address also where it came in on a dual-stack socket.</summary>
+    /// <inheritdoc cref="HttpConnection.RemoteAddress"/>
     public IPAddress? RemoteAddress => connection.RemoteAddress;
 
-    /// <summary>Clients that change something must show a certificate, and this one has not.</summary>
+    /// <inheritdoc cref="HttpConnection.LacksCertificate"/>
     public bool LacksCertificate => connection.LacksCertificate;
 
-    /// <summary>The listener stops: answers may be cut short.</summary>
+    /// <inheritdoc cref="HttpConnection.Stop"/>
     public CancellationToken Stop => connection.Stop;
 
-    /// <summary>The whole body; null when it is larger than is taken.</summary>
-    /// <exception cref="BadHttpRequestException">It did not come, or not in time. The connection answers.</exception>
+    /// <summary>Reads the whole body.</summary>
+    /// <returns>Null if the content length is missing or exceeds <see cref="MaxBody"/>.</returns>
+    /// <exception cref="BadHttpRequestException">
+    /// The body is incomplete or timed out. The connection sends the error response.
+    /// </exception>
     public async ValueTask<byte[]?> ReadBodyAsync() =>
         ContentLength is >= 0 and <= MaxBody ? await connection.ReadBodyAsync(read.Body) : null;
 }

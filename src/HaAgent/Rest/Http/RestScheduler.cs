@@ -5,7 +5,12 @@ namespace HaAgent.Rest.Http;
 /// <summary>Runs the work of the REST API on one dedicated thread, round-robin between client addresses.</summary>
 /// <remarks>
 /// The DCS client needs the thread pool to renew the lease, so REST load must not queue there. The thread has normal
-/// priority: it runs garbage collections and takes locks that the HA loop waits for. See ADR 35.
+/// priority, because it runs garbage collections and takes locks that the HA loop waits for. See
+/// docs/adr/0035-rest-load-is-bounded.md.
+/// <para>
+/// This class is neither a task scheduler nor a synchronization context. Code runs on its thread only from an await of
+/// <see cref="NextTurn"/> until the next await that does not complete synchronously.
+/// </para>
 /// </remarks>
 internal sealed class RestScheduler : IDisposable
 {
@@ -17,8 +22,8 @@ internal sealed class RestScheduler : IDisposable
 
     public RestScheduler() => new Thread(Run) { IsBackground = true, Name = "haagent-rest" }.Start();
 
-    /// <summary>Await the result to continue on the REST thread, after the other lanes have had a turn.</summary>
-    /// <param name="lane">Null for urgent work, which does not wait for a round of all lanes.</param>
+    /// <summary>Await the result to continue on the REST thread, after each of the other lanes has run once.</summary>
+    /// <param name="lane">Null for urgent work, which does not wait for the lanes.</param>
     /// <param name="owner">Identifies the work for <see cref="Expedite"/>.</param>
     public Turn NextTurn(Lane? lane, object owner) => new(this, lane, owner);
 
@@ -100,7 +105,7 @@ internal sealed class RestScheduler : IDisposable
         {
             while (true)
             {
-                // Urgent work gets every other turn, so that it cannot starve the lanes.
+                // Urgent work alternates with normal work, so that it cannot starve the lanes.
                 _wasUrgent = _urgent.Count > 0 && (!_wasUrgent || _ready.Count == 0);
                 if (_wasUrgent)
                 {
@@ -128,7 +133,7 @@ internal sealed class RestScheduler : IDisposable
         }
     }
 
-    /// <summary>The queued work of one client address. The scheduler's lock guards it.</summary>
+    /// <summary>The queued work of one client address. Protected by the scheduler's lock.</summary>
     internal sealed class Lane
     {
         public Queue<(object Owner, Action Continuation)> Work { get; } = new();
@@ -143,7 +148,7 @@ internal sealed class RestScheduler : IDisposable
 
         public void GetResult()
         {
-            // A turn has no result and cannot fail.
+            // Yielding has no result and cannot fail.
         }
 #pragma warning restore CA1822
 

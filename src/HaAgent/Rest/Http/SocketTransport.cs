@@ -5,13 +5,18 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Kestrel's transport: listens, accepts connections and owns what they share.</summary>
+/// <summary>
+/// The Kestrel transport of the REST API. Accepts connections, and owns the scheduler and the connection table that
+/// they share.
+/// </summary>
 internal sealed class SocketTransport(int backlog, ConnectionParts parts) : IConnectionListenerFactory, IDisposable
 {
     /// <summary>With a short backlog, the kernel drops the SYN of a health check when many clients connect.</summary>
     private const int MinBacklog = 4096;
 
-    /// <summary>Bytes in each direction. The kernel doubles the value; its own choice grows to megabytes.</summary>
+    /// <summary>
+    /// Bytes in each direction. The kernel doubles this value. Without it, auto-tuning grows the buffers to megabytes.
+    /// </summary>
     private const int SocketBufferSize = 32 << 10;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
@@ -33,7 +38,7 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
             socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
             SetInheritedOptions(socket);
             socket.Listen(Math.Max(backlog, MinBacklog));
-            return new(AcceptFrom(socket));
+            return ValueTask.FromResult(AcceptFrom(socket));
         }
         catch (SocketException e)
         {
@@ -65,7 +70,8 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
         socket.ReceiveBufferSize = SocketBufferSize;
         socket.SendBufferSize = SocketBufferSize;
 
-        // Detect a vanished host within seconds: idle 3 s, 3 probes, 10 s for unacknowledged data.
+        // Detect an unreachable client within seconds: 3 s idle, then 3 probes 2 s apart, or 10 s for unacknowledged
+        // data.
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 3);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 2);
@@ -89,10 +95,10 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
     {
         private volatile bool _isUnbound;
 
-        public EndPoint EndPoint { get; } = socket.LocalEndPoint!; // it is bound
+        public EndPoint EndPoint { get; } = socket.LocalEndPoint!; // The socket is bound.
 
         /// <returns>Null after <see cref="UnbindAsync"/>.</returns>
-        /// <remarks>Never throws, because Kestrel would stop accepting for good.</remarks>
+        /// <remarks>Never throws, because Kestrel would stop accepting connections permanently.</remarks>
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
             var backoff = Pause;
@@ -114,7 +120,7 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
                 }
                 catch (SocketException e) when (e.SocketErrorCode is SocketError.ConnectionAborted)
                 {
-                    // The client left while it was in the backlog.
+                    // The client disconnected while it was in the backlog.
                 }
                 catch (Exception e) when (!_isUnbound)
                 {

@@ -2,10 +2,13 @@ using System.Net.Security;
 
 namespace HaAgent.Rest.Tls;
 
-/// <summary>Lists of ciphers as OpenSSL writes them, as far as they name ciphers one by one.</summary>
+/// <summary>
+/// Converts an OpenSSL cipher list to a .NET cipher policy. Only names of individual ciphers are supported.
+/// </summary>
 /// <remarks>
-/// A word such as <c>HIGH</c> or <c>ECDHE+AESGCM</c> means whatever the installed OpenSSL makes of it, and the platform takes names only.
-/// The ciphers of TLS 1.3 are always allowed, as in OpenSSL, where such a list does not concern them.
+/// The meaning of a keyword such as <c>HIGH</c> or <c>ECDHE+AESGCM</c> depends on the installed OpenSSL, and .NET
+/// accepts only individual ciphers. TLS 1.3 ciphers are always allowed, because an OpenSSL cipher list does not apply
+/// to them.
 /// </remarks>
 internal static class CipherNames
 {
@@ -35,7 +38,7 @@ internal static class CipherNames
         ["AES128-GCM-SHA256"] = TlsCipherSuite.TLS_RSA_WITH_AES_128_GCM_SHA256,
     };
 
-    /// <returns>Null when the list holds anything but known names.</returns>
+    /// <returns>Null if the list is empty or contains an unknown name.</returns>
     public static CipherSuitesPolicy? Policy(string list)
     {
         var names = list.Split([':', ',', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
@@ -52,6 +55,6 @@ internal static class CipherNames
             }
         }
 
-        return names.Length > 0 ? new(suites) : null;
+        return names.Length > 0 ? new CipherSuitesPolicy(suites) : null;
     }
 }

@@ -1,9 +1,13 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 
 namespace HaAgent.Rest.Tls;
 
-/// <summary>An encrypted connection to another member, which tells a fault of TLS (<see cref="TlsFault"/>) from a member that is gone.</summary>
+/// <summary>
+/// A TLS connection to another member. Throws <see cref="TlsFault"/> for TLS failures, so that callers can distinguish
+/// them from a member that is down.
+/// </summary>
 internal sealed class MemberStream : SslStream
 {
     private const string Remedy =
@@ -15,9 +19,13 @@ internal sealed class MemberStream : SslStream
     private MemberStream(Stream plain)
         : base(plain, leaveInnerStreamOpen: false) { }
 
-    /// <param name="shared">Which certificates are accepted, and which one is shown.</param>
-    /// <exception cref="TlsFault">The other side answers, but no encrypted connection is possible.</exception>
-    /// <exception cref="IOException">It went away or was never there: another program may accept connections at its address.</exception>
+    /// <summary>Performs the client side of the handshake.</summary>
+    /// <param name="shared">The client certificate and the rules for validating the server certificate.</param>
+    /// <exception cref="TlsFault">The server responds, but the handshake fails.</exception>
+    /// <exception cref="IOException">
+    /// The connection was closed. That does not prove that the member is alive, because a proxy may have accepted the
+    /// connection.
+    /// </exception>
     public static async Task<MemberStream> OpenAsync(
         Stream plain,
         string host,
@@ -29,29 +37,14 @@ internal sealed class MemberStream : SslStream
         var stream = new MemberStream(plain);
         try
         {
-            await stream
-                .AuthenticateAsClientAsync(
-                    new()
-                    {
-                        TargetHost = host,
-                        ClientCertificateContext = shared.ClientCertificateContext,
-                        CertificateChainPolicy = shared.CertificateChainPolicy,
-                        RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
-                        {
-                            var accepted = shared.RemoteCertificateValidationCallback?.Invoke(
-                                sender,
-                                certificate,
-                                chain,
-                                errors
-                            )
-                                ?? errors == SslPolicyErrors.None;
-                            verdict = accepted ? null : $"{TlsFault.Of(certificate, chain)}. {Remedy}";
-                            return accepted;
-                        },
-                    },
-                    stop
-                )
-                .ConfigureAwait(false);
+            var handshake = new SslClientAuthenticationOptions
+            {
+                TargetHost = host,
+                ClientCertificateContext = shared.ClientCertificateContext,
+                CertificateChainPolicy = shared.CertificateChainPolicy,
+                RemoteCertificateValidationCallback = ValidateServer,
+            };
+            await stream.AuthenticateAsClientAsync(handshake, stop).ConfigureAwait(false);
             return stream;
         }
         catch (AuthenticationException e)
@@ -64,11 +57,19 @@ internal sealed class MemberStream : SslStream
             await stream.DisposeAsync().ConfigureAwait(false);
             throw;
         }
+
+        bool ValidateServer(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+        {
+            var accepted = shared.RemoteCertificateValidationCallback?.Invoke(sender, certificate, chain, errors)
+                ?? errors == SslPolicyErrors.None;
+            verdict = accepted ? null : $"{TlsFault.Of(certificate, chain)}. {Remedy}";
+            return accepted;
+        }
     }
 
     /// <remarks>
-    /// In TLS 1.3 the client's handshake ends before the server has checked the client's certificate. A refusal comes instead of the first
-    /// answer, as an alert or as the end of the connection.
+    /// In TLS 1.3, the client completes its handshake before the server has checked the client certificate. A rejection
+    /// therefore arrives in place of the first response, as an alert or as a closed connection.
     /// </remarks>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -77,7 +78,7 @@ internal sealed class MemberStream : SslStream
             var read = await base.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
             if (read == 0 && !buffer.IsEmpty && !_hasAnswered)
             {
-                throw new EndOfStreamException("it ended the connection");
+                throw new EndOfStreamException("the member closed the connection");
             }
 
             _hasAnswered |= read > 0;
@@ -89,7 +90,9 @@ internal sealed class MemberStream : SslStream
         }
     }
 
-    /// <remarks>The end may have come before the request has left.</remarks>
+    /// <remarks>
+    /// The server may reject the client certificate and close the connection before the request is sent.
+    /// </remarks>
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer,
         CancellationToken cancellationToken = default
@@ -107,7 +110,7 @@ internal sealed class MemberStream : SslStream
 
     private static TlsFault Unanswered(IOException e) =>
         new(
-            $"it answers nothing after the handshake ({e.InnerException?.Message ?? e.Message}); it may want another certificate than ctl.certfile",
+            $"no response after the handshake ({e.InnerException?.Message ?? e.Message}); the member may not accept ctl.certfile",
             e
         );
 }

@@ -3,16 +3,18 @@ using System.Security.Authentication;
 
 namespace HaAgent.Rest.Tls;
 
-/// <summary>The client has no certificate, or an invalid one, and is refused. The message gives the reason.</summary>
+/// <summary>The client certificate is missing or invalid. The message gives the reason.</summary>
 internal sealed class ClientRefusedException(string message, Exception inner) : AuthenticationException(message, inner);
 
-/// <summary>Remembers what was wrong with the client's certificate: the platform's exception does not tell.</summary>
+/// <summary>
+/// Stores why the client certificate was rejected, because the .NET exception does not include the reason.
+/// </summary>
 internal sealed class ClientStream(Stream plain) : SslStream(plain, leaveInnerStreamOpen: false)
 {
     public string? Refusal { get; set; }
 }
 
-/// <summary>An encrypted connection over the bytes of a plain one.</summary>
+/// <summary>The server side of a TLS connection.</summary>
 internal sealed class TlsConnection : IAsyncDisposable
 {
     private readonly SslStream _stream;
@@ -22,13 +24,14 @@ internal sealed class TlsConnection : IAsyncDisposable
     /// <summary>The decrypted data.</summary>
     public Stream Stream => _stream;
 
-    /// <summary>The client has shown a certificate, and it was found valid.</summary>
+    /// <summary>Whether the client has presented a valid certificate.</summary>
     public bool HasClientCertificate => _stream.RemoteCertificate is not null;
 
-    /// <exception cref="ClientRefusedException">By its certificate.</exception>
+    /// <summary>Performs the server side of the handshake.</summary>
+    /// <exception cref="ClientRefusedException">The client certificate was rejected.</exception>
     /// <exception cref="AuthenticationException">Client and server have no common protocol or cipher.</exception>
-    /// <exception cref="IOException">The client went away.</exception>
-    /// <exception cref="OperationCanceledException">It took too long, or the connection was aborted.</exception>
+    /// <exception cref="IOException">The client disconnected.</exception>
+    /// <exception cref="OperationCanceledException">The handshake timed out, or the connection was aborted.</exception>
     public static async Task<TlsConnection> OpenAsync(
         Stream transport,
         SslServerAuthenticationOptions options,
@@ -38,37 +41,40 @@ internal sealed class TlsConnection : IAsyncDisposable
         var stream = new ClientStream(transport);
         try
         {
-            await stream.AuthenticateAsServerAsync(options, timeout).ConfigureAwait(false);
-            return new(stream);
+            await stream.AuthenticateAsServerAsync(options, timeout);
+            return new TlsConnection(stream);
         }
         catch (AuthenticationException e) when (stream.Refusal is not null)
         {
-            await stream.DisposeAsync().ConfigureAwait(false);
+            await stream.DisposeAsync();
             throw new ClientRefusedException(stream.Refusal, e);
         }
         catch
         {
-            await stream.DisposeAsync().ConfigureAwait(false);
+            await stream.DisposeAsync();
             throw;
         }
     }
 
-    /// <summary>Sends the TLS close message first. Without it a client that reads to the end believes that the answer is incomplete.</summary>
+    /// <summary>
+    /// Sends close_notify first. Without it, a client that reads until the end of the stream treats the response as
+    /// truncated.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         try
         {
-            await _stream.ShutdownAsync().ConfigureAwait(false);
+            await _stream.ShutdownAsync();
         }
-#pragma warning disable CA1031 // OpenSSL has exceptions of its own for a close message on a broken connection, some without a public name.
+#pragma warning disable CA1031 // On a broken connection, OpenSSL throws exception types that are not public.
         catch (Exception)
 #pragma warning restore CA1031
         {
-            // The connection is gone already, or the client has sent nonsense. Nobody waits for the close message.
+            // The connection is already broken, so the client is not waiting for close_notify.
         }
         finally
         {
-            await _stream.DisposeAsync().ConfigureAwait(false);
+            await _stream.DisposeAsync();
         }
     }
 }

@@ -6,21 +6,24 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Rest.Tls;
 
-/// <summary>Whether connections of the REST API are encrypted, and by which certificate. It can change while the API listens.</summary>
+/// <summary>
+/// Holds the current TLS settings of the REST API, and performs the server handshakes. The settings can change while
+/// the API is listening.
+/// </summary>
 internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
 {
-    /// <summary>A load balancer that asks in plain HTTP does so every second.</summary>
+    /// <summary>Limits the warnings, because a load balancer that checks with plain HTTP fails every second.</summary>
     private static readonly TimeSpan BetweenWarnings = TimeSpan.FromMinutes(1);
 
     private volatile TlsIdentity? _current;
     private long _quietUntil = long.MinValue;
     private long _quietOnCertificatesUntil = long.MinValue;
 
-    /// <summary>The TLS settings for new connections; null: plain HTTP.</summary>
+    /// <summary>The TLS settings for new connections; null for plain HTTP.</summary>
     public TlsIdentity? Current => _current;
 
-    /// <summary>Reads the files again, and takes over what differs.</summary>
-    /// <exception cref="ConfigurationException">A file that cannot be used: what was in force stays in force.</exception>
+    /// <summary>Rereads the certificate files, and applies them if anything has changed.</summary>
+    /// <exception cref="ConfigurationException">A file is unusable. The previous settings stay in effect.</exception>
     public void Use(RestTlsOptions? settings)
     {
         var fresh = settings is null ? null : TlsIdentity.Load(settings);
@@ -37,7 +40,7 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
                 throw new ConfigurationException(
                     "restapi.certfile",
                     settings!.CertificateFile,
-                    $"this certificate expired on {fresh.NotAfter:yyyy-MM-dd}. Put a valid one there and reload."
+                    $"this certificate expired on {fresh.NotAfter:yyyy-MM-dd}. Install a valid one and reload."
                 );
             }
 
@@ -56,8 +59,8 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
         _current = fresh;
     }
 
-    /// <summary>The handshake.</summary>
-    /// <returns>Null: the client went away, or did not get in; it has been told by the protocol.</returns>
+    /// <summary>Performs the handshake with a client.</summary>
+    /// <returns>Null if the client disconnected or the handshake failed. The failure is logged.</returns>
     public async ValueTask<TlsConnection?> OpenAsync(
         TlsIdentity identity,
         Stream transport,
@@ -67,11 +70,11 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
     {
         try
         {
-            return await TlsConnection.OpenAsync(transport, identity.Handshake, timeout).ConfigureAwait(false);
+            return await TlsConnection.OpenAsync(transport, identity.Handshake, timeout);
         }
         catch (ClientRefusedException e)
         {
-            // Counted separately, so that a health check in plain HTTP does not hide a member that is refused.
+            // Throttled separately, so that plain HTTP health checks do not hide a rejected member.
             Refused(client, e.Message, ref _quietOnCertificatesUntil);
         }
         catch (AuthenticationException e)
@@ -80,7 +83,7 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            TlsLog.ClientLeft(logger, client, e.Message); // a check that only connects, or one that took too long
+            TlsLog.ClientLeft(logger, client, e.Message); // Typically a TCP-only health check, or a timeout.
         }
 
         return null;
@@ -100,21 +103,20 @@ internal sealed class TlsDoor(TimeProvider clock, ILogger logger)
     }
 }
 
-/// <summary>What is logged about TLS of the REST API.</summary>
+/// <summary>Log messages about TLS on the REST API.</summary>
 internal static partial class TlsLog
 {
     [LoggerMessage(
         EventId = 5200,
         Level = LogLevel.Information,
-        Message = "The REST API speaks TLS with the certificate of serial number {Serial}, valid until {NotAfter:u}"
+        Message = "The REST API uses TLS with the certificate of serial number {Serial}, valid until {NotAfter:u}"
     )]
     public static partial void CertificateTaken(ILogger logger, string serial, DateTimeOffset notAfter);
 
     [LoggerMessage(
         EventId = 5201,
         Level = LogLevel.Error,
-        Message = "The REST API keeps the TLS settings and certificate it had, and where these settings were changed, its password and allowlist "
-            + "too: {Problem}"
+        Message = "The REST API keeps its previous TLS settings and certificate. If the TLS settings were changed, it also keeps its previous password and allowlist: {Problem}"
     )]
     public static partial void Kept(ILogger logger, string problem);
 
@@ -128,22 +130,21 @@ internal static partial class TlsLog
     [LoggerMessage(
         EventId = 5203,
         Level = LogLevel.Warning,
-        Message = "restapi.ciphers = '{Ciphers}': only names of single ciphers are understood, such as ECDHE-RSA-AES256-GCM-SHA384; "
-            + "the platform's own choice is used"
+        Message = "restapi.ciphers = '{Ciphers}': only names of single ciphers are supported, such as ECDHE-RSA-AES256-GCM-SHA384; using the default ciphers"
     )]
     public static partial void CiphersNotUnderstood(ILogger logger, string ciphers);
 
     [LoggerMessage(
         EventId = 5204,
         Level = LogLevel.Warning,
-        Message = "No TLS connection with {Client}: {Detail} (said once a minute at most)"
+        Message = "TLS handshake with {Client} failed: {Detail} (logged at most once a minute)"
     )]
     public static partial void ClientRefused(ILogger logger, IPAddress? client, string detail);
 
     [LoggerMessage(
         EventId = 5205,
         Level = LogLevel.Debug,
-        Message = "{Client} went away during the TLS handshake: {Detail}"
+        Message = "{Client} disconnected during the TLS handshake: {Detail}"
     )]
     public static partial void ClientLeft(ILogger logger, IPAddress? client, string detail);
 }

@@ -2,10 +2,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace HaAgent.Rest.Tls;
 
-/// <summary>The other side answers, but no encrypted connection with it is possible. The message gives the reason.</summary>
+/// <summary>Another member is reachable, but the TLS connection to it failed. The message gives the reason.</summary>
 internal sealed class TlsFault(string message, Exception inner) : IOException(message, inner)
 {
-    /// <summary>Where the platform's client has wrapped one. Null: it failed for another reason.</summary>
+    /// <summary>
+    /// Searches an exception and its inner exceptions. Returns null if the failure had another cause.
+    /// </summary>
     public static TlsFault? In(Exception? failure)
     {
         while (failure is not (null or TlsFault))
@@ -16,18 +18,22 @@ internal sealed class TlsFault(string message, Exception inner) : IOException(me
         return failure as TlsFault;
     }
 
-    /// <summary>Why a certificate was not accepted. Of its own words only the number is repeated: anybody may have written them.</summary>
+    /// <summary>
+    /// Describes why a certificate was rejected. Only its serial number is quoted, because its other fields are
+    /// untrusted text.
+    /// </summary>
     public static string Of(X509Certificate? certificate, X509Chain? chain)
     {
         if (certificate is null)
         {
-            return "no certificate was shown";
+            return "no certificate was presented";
         }
 
         var faults = (chain?.ChainStatus ?? [])
             .Select(status => status.StatusInformation.Trim())
             .Where(text => text.Length > 0)
             .Distinct();
-        return $"the certificate of serial number {certificate.GetSerialNumberString()} is not accepted: {string.Join("; ", faults)}";
+        var serial = certificate.GetSerialNumberString();
+        return $"the certificate of serial number {serial} is not accepted: {string.Join("; ", faults)}";
     }
 }

@@ -5,7 +5,7 @@ using HaAgent.Configuration.Tls;
 
 namespace HaAgent.Rest.Tls;
 
-/// <summary>The certificate of the REST API, and what it demands of clients, as read from the files at one moment.</summary>
+/// <summary>An immutable snapshot of the REST API's certificate and of its rules for client certificates.</summary>
 internal sealed class TlsIdentity
 {
     private readonly RestTlsOptions _settings;
@@ -21,7 +21,7 @@ internal sealed class TlsIdentity
         Serial = own.Certificate.SerialNumber;
         NotAfter = own.Certificate.NotAfter.ToUniversalTime();
         Ciphers = settings.Ciphers is null ? null : CipherNames.Policy(settings.Ciphers);
-        Handshake = new()
+        Handshake = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = SslStreamCertificateContext.Create(
                 own.Certificate,
@@ -38,33 +38,36 @@ internal sealed class TlsIdentity
 
     public SslServerAuthenticationOptions Handshake { get; }
 
-    /// <summary>Who may change something must have shown a certificate.</summary>
+    /// <summary>Whether state-changing requests require a client certificate.</summary>
     public bool VerifiesClients { get; }
 
     public string Serial { get; }
 
     public DateTimeOffset NotAfter { get; }
 
-    /// <summary>Null: the platform's own choice, also when the list was not understood.</summary>
+    /// <summary>
+    /// Null uses the default ciphers, either because none are configured or because the list is not supported.
+    /// </summary>
     public CipherSuitesPolicy? Ciphers { get; }
 
-    /// <summary>Nothing differs, neither in the settings nor in the files.</summary>
+    /// <summary>Whether the settings and all certificates are equal.</summary>
     public bool IsSameAs(TlsIdentity other) =>
         _settings == other._settings && _files == other._files && TrustsLike(other);
 
-    /// <summary>A client's certificate that one accepted, the other would accept.</summary>
+    /// <summary>Whether both accept the same client certificates.</summary>
     public bool TrustsLike(TlsIdentity other) => _authorities == other._authorities;
 
-    /// <exception cref="ConfigurationException">A file that cannot be used, or settings that contradict each other.</exception>
+    /// <summary>Reads the certificate files.</summary>
+    /// <exception cref="ConfigurationException">A file is unusable, or the settings contradict each other.</exception>
     public static TlsIdentity Load(RestTlsOptions settings)
     {
         var (own, authorities) = ServerTls.Read(settings);
-        return new(settings, own, authorities);
+        return new TlsIdentity(settings, own, authorities);
     }
 
     /// <remarks>
-    /// Only the configured CAs are trusted, never the system's. Otherwise everybody with a certificate from a public CA would be accepted.
-    /// Nothing is downloaded to check a certificate, because a client's certificate must not make this host call the addresses in it.
+    /// Only the configured CAs are trusted. Trusting the system CAs would admit any client with a publicly issued
+    /// certificate. Downloads are disabled, so that a client certificate cannot make this host contact the URLs in it.
     /// </remarks>
     private static void AskForCertificate(
         SslServerAuthenticationOptions handshake,
@@ -80,8 +83,9 @@ internal sealed class TlsIdentity
         };
         trust.CustomTrustStore.AddRange(authorities);
         trust.ExtraStore.AddRange(authorities);
-        handshake.ClientCertificateRequired = true; // asked for; the callback decides whether one must come
-        handshake.AllowTlsResume = false; // a resumed session would keep the result of an older check
+        // This only requests a certificate. The callback decides whether it is mandatory.
+        handshake.ClientCertificateRequired = true;
+        handshake.AllowTlsResume = false; // A resumed session would reuse the result of an earlier validation.
         handshake.CertificateChainPolicy = trust;
         handshake.RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
         {

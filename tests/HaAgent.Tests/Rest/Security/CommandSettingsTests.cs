@@ -2,7 +2,7 @@ using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Rest.Security;
 
-/// <summary>Who may change the settings that run commands or load code.</summary>
+/// <summary>Checks which callers may change the settings that run commands or load code.</summary>
 public class CommandSettingsTests
 {
     private const string Callback = """{"postgresql":{"callbacks":{"on_start":"/bin/evil"}}}""";

@@ -9,7 +9,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Rest.Security;
 
-/// <summary><c>haagent.commands_from_dcs: false</c> where the dynamic configuration is applied.</summary>
+/// <summary>
+/// Checks how <c>haagent.commands_from_dcs: false</c> filters the dynamic configuration before it is applied.
+/// </summary>
 public sealed class DcsCommandsTests : IDisposable, ISettingsUser
 {
     private const string Forbidden = "haagent: {commands_from_dcs: false}";
@@ -132,7 +134,7 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsUser
         Write(more, restapi: "");
         var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _folder.File("run") };
         var local = LocalConfiguration.Load(_folder.File("haagent.yml"), environment);
-        return new(AgentOptions.Load(local, environment), _log) { User = this };
+        return new SettingsSource(AgentOptions.Load(local, environment), _log) { User = this };
     }
 
     private Task ReloadAsync(SettingsSource settings, string more, string restapi = "")

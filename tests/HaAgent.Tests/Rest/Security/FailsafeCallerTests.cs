@@ -5,7 +5,10 @@ using HaAgent.Tests.Given;
 
 namespace HaAgent.Tests.Rest.Security;
 
-/// <summary>A request that reaches the HA loop keeps this node out of elections for one <c>ttl</c>.</summary>
+/// <summary>
+/// Checks which callers may send <c>POST /failsafe</c>. A request that reaches the HA loop keeps this node out of
+/// elections for one <c>ttl</c>.
+/// </summary>
 public class FailsafeCallerTests
 {
     private const string Elsewhere = "198.51.100.7";
@@ -101,7 +104,10 @@ public class FailsafeCallerTests
         Assert.Equal("Accepted", (await AskAsync(api, "n2", SecuredApi.PasswordHeader)).Body);
     }
 
-    /// <summary>The leader lock and the member key of n2 have expired. Only the failsafe key names it.</summary>
+    /// <summary>
+    /// Builds a replica for which the leader key and the member key of n2 have expired, so only the failsafe key lists
+    /// n2.
+    /// </summary>
     private static NodeStatus Replica(string leaderHost) =>
         Nodes
             .Replica(RunningApi.Clock)

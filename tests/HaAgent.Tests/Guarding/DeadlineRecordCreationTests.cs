@@ -1,0 +1,20 @@
+using HaAgent.Core.Settings;
+using HaAgent.Guarding;
+using HaAgent.Testing;
+using HaAgent.Tests.Given;
+
+namespace HaAgent.Tests.Guarding;
+
+[Collection(typeof(Alone))]
+public class DeadlineRecordCreationTests
+{
+    [Fact]
+    public async Task ReportsRunDirectory_WhenDiskIsFull()
+    {
+        using var runDirectory = TempFolder.Create("run");
+        using var disk = await FullDisk.MountAsync(runDirectory.Path);
+        var error = Assert.Throws<ConfigurationException>(() => LeaseGuard.OpenWord(runDirectory.Path, "/data/a"));
+        Assert.Equal(("haagent.run_dir", runDirectory.Path), (error.Setting, error.Value));
+        TestContext.Current.TestOutputHelper?.WriteLine(error.Message);
+    }
+}

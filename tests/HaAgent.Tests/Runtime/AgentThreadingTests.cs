@@ -1,0 +1,43 @@
+using HaAgent.Runtime;
+using HaAgent.Tests.Given;
+
+namespace HaAgent.Tests.Runtime;
+
+/// <summary>Not parallel, because other tests would be delayed while the pool starts hundreds of threads.</summary>
+[Collection(typeof(Alone))]
+public class AgentThreadingTests
+{
+    [Fact]
+    public async Task LoopThreadReportsCompletionOrException()
+    {
+        var name = "";
+        await LoopThread.Start("loop", () => name = Thread.CurrentThread.Name ?? "");
+        Assert.Equal("loop", name);
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            LoopThread.Start("loop", () => throw new InvalidOperationException())
+        );
+    }
+
+    [Fact]
+    public async Task CompletesIo_WhileHundredsOfWorkItemsBlock()
+    {
+        using var gate = new ManualResetEventSlim();
+        var blocked = Enumerable
+            .Range(0, 200)
+            .Select(_ => Task.Run(() => gate.Wait(TimeSpan.FromSeconds(60))))
+            .ToList();
+        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
+        var startedAt = RunningApi.Clock.GetTimestamp();
+        for (var i = 0; i < 20; i++)
+        {
+            Assert.Equal(200, (await api.AskAsync("GET", "/primary")).Code);
+        }
+
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"20 responses with 200 blocked work items: {RunningApi.Clock.GetElapsedTime(startedAt).TotalMilliseconds:0} ms"
+        );
+        Assert.Equal(200, blocked.Count(t => !t.IsCompleted));
+        gate.Set();
+        await Task.WhenAll(blocked);
+    }
+}
