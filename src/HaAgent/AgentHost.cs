@@ -86,7 +86,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
         _peers = new PeersOverHttp(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
-        _rest = new RestService(BuildRestInputs(), options.Rest, settings.Publish);
+        _rest = new RestService(BuildRestDependencies(), options.Rest, settings.Publish);
         HostLog.Starting(
             _logger,
             ProductVersion.Own,
@@ -180,7 +180,7 @@ internal sealed class AgentHost : IAsyncDisposable, ISettingsUser
 
     void ISettingsUser.ReloadEnds() => Status.ReloadEnds();
 
-    private RestInputs BuildRestInputs() =>
+    private RestInputs BuildRestDependencies() =>
         new()
         {
             Name = _identity.Name,

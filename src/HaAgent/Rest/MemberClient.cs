@@ -13,6 +13,7 @@ namespace HaAgent.Rest;
 /// <summary>
 /// Sends requests to the REST APIs of other members, using the credentials and certificates of the <c>ctl</c> section.
 /// </summary>
+/// <remarks>Requests may start on the event loop thread, so every await uses <c>ConfigureAwait(false)</c>.</remarks>
 internal sealed class MemberClient : IDisposable
 {
     /// <summary>
