@@ -1,4 +1,4 @@
-# One node of three, with TLS on every connection and no password in this file. See docs/security.md.
+# One node of a three-node cluster, with TLS on every connection and no passwords in this file. See docs/security.md.
 scope: batman
 namespace: /service/
 name: node1
@@ -12,7 +12,7 @@ restapi:
   certfile: /etc/haagent/tls/node.crt
   keyfile: /etc/haagent/tls/node.key
   cafile: /etc/haagent/tls/ca.crt
-  verify_client: optional     # health checks need no certificate; changes do
+  verify_client: optional     # only requests that change something need a client certificate
   allowlist: [10.0.0.0/24]
   authentication:
     username: operator

@@ -1,4 +1,4 @@
-# One node of three. The same file serves Patroni.
+# Configuration of one node in a three-node cluster. This file also works with Patroni.
 scope: batman
 namespace: /service/
 name: node1
@@ -14,7 +14,7 @@ etcd3:
   hosts: [10.0.0.1:2379, 10.0.0.2:2379, 10.0.0.3:2379]
 
 bootstrap:
-  dcs:                        # for the founding of the cluster; later: haagentctl edit-config
+  dcs:                        # used only at bootstrap; change it later with haagentctl edit-config
     ttl: 30
     loop_wait: 10
     retry_timeout: 10         # loop_wait + 2 * retry_timeout <= ttl

@@ -1,6 +1,6 @@
 namespace HaAgent.Configuration.Tests;
 
-/// <summary>A configuration in the usual form of the peer, as operators have them.</summary>
+/// <summary>A typical Patroni configuration.</summary>
 internal static class Sample
 {
     public const string Yaml = """

@@ -1,6 +1,6 @@
 namespace HaAgent.Configuration.Tests;
 
-/// <summary>A folder of the test's own, gone afterwards.</summary>
+/// <summary>A temporary directory that is deleted on disposal.</summary>
 internal sealed class TemporaryFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("haagent-config-").FullName;
@@ -13,12 +13,4 @@ internal sealed class TemporaryFolder : IDisposable
     }
 
     public void Dispose() => Directory.Delete(Path, recursive: true);
-}
-
-internal static class Env
-{
-    public static readonly IReadOnlyDictionary<string, string> Empty = new Dictionary<string, string>();
-
-    public static IReadOnlyDictionary<string, string> Of(params (string Name, string Value)[] variables) =>
-        variables.ToDictionary(variable => variable.Name, variable => variable.Value);
 }

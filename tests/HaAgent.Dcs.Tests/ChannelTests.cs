@@ -9,7 +9,7 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>What we rely on when a library carries a call, whatever its next version does.</summary>
+/// <summary>Verifies the behavior of Grpc.Net.Client that the etcd client relies on.</summary>
 public sealed class A_call_of_etcd
 {
     private static readonly GrpcCall Call = new(TimeSpan.FromSeconds(2.5), "a token");
@@ -32,7 +32,7 @@ public sealed class A_call_of_etcd
     public async Task Is_made_once_and_what_the_server_says_is_the_server_s_word(StatusCode code)
     {
         var server = new Server(_ => Answer(code, message: null));
-        Assert.Equal(new(code, "its words", GrpcOrigin.Server), (await server.AskAsync(Call)).Status);
+        Assert.Equal(new GrpcStatus(code, "the message", GrpcOrigin.Server), (await server.AskAsync(Call)).Status);
         Assert.Single(server.Asked);
     }
 
@@ -62,7 +62,10 @@ public sealed class A_call_of_etcd
     public async Task Ends_when_its_time_has_passed_by_the_clock_that_it_was_given()
     {
         var server = new Server(answer: null, new FastClock());
-        Assert.Equal(GrpcOrigin.Deadline, (await server.AskAsync(new(TimeSpan.FromHours(1), null))).Status.Origin);
+        Assert.Equal(
+            GrpcOrigin.Deadline,
+            (await server.AskAsync(new GrpcCall(TimeSpan.FromHours(1), Token: null))).Status.Origin
+        );
         Assert.True(server.WasGivenUp);
     }
 
@@ -70,7 +73,7 @@ public sealed class A_call_of_etcd
     public async Task Ends_with_its_channel()
     {
         var server = new Server(answer: null);
-        var asking = server.AskAsync(new(TimeSpan.FromHours(1), null));
+        var asking = server.AskAsync(new GrpcCall(TimeSpan.FromHours(1), Token: null));
         server.Channel.Dispose();
         Assert.Equal(GrpcOrigin.Transport, (await asking.WaitAsync(TestAgent.Soon, TestAgent.Stop)).Status.Origin);
         Assert.Equal(GrpcOrigin.Transport, (await server.AskAsync(Call)).Status.Origin);
@@ -91,14 +94,14 @@ public sealed class A_call_of_etcd
         if (status is { } code)
         {
             answer.TrailingHeaders.Add("grpc-status", $"{(int)code}");
-            answer.TrailingHeaders.Add("grpc-message", "its%20words");
+            answer.TrailingHeaders.Add("grpc-message", "the%20message");
         }
 
         return answer;
     }
 
-    /// <summary>Stands where the connection would begin.</summary>
-    /// <param name="answer">Null: it never answers.</param>
+    /// <summary>Replaces the HTTP connection to etcd.</summary>
+    /// <param name="answer">Creates the response. If null, the server never responds.</param>
     private sealed class Server(Func<HttpRequestMessage, HttpResponseMessage>? answer, TimeProvider? clock = null)
         : HttpMessageHandler
     {
@@ -130,7 +133,7 @@ public sealed class A_call_of_etcd
         }
     }
 
-    /// <summary>An hour is over in less than half a second.</summary>
+    /// <summary>Runs timers 10,000 times faster.</summary>
     private sealed class FastClock : TimeProvider
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>What a command-line tool does: a few requests, and gone.</summary>
+/// <summary>Tests the client that <c>haagentctl</c> uses, against a real etcd.</summary>
 public sealed class A_tool_at_etcd : IAsyncLifetime
 {
     private EtcdServers _etcd = null!;
@@ -48,16 +48,16 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
         );
         Assert.Equal(
             WriteOutcome.Written,
-            await _client.WriteAsync(DcsRecord.Failover, """{"member":"b"}""", null, Soon, Stop)
+            await _client.WriteAsync(DcsRecord.Failover, """{"member":"b"}""", expected: null, Soon, Stop)
         );
         await Eventually.HoldsAsync(
-            "the agent to see it",
+            "the agent to see the writes",
             TestAgent.Soon,
             () => agent.View.Failover.IsPresent && agent.View.Config!.Json == """{"ttl":20}""",
             TestAgent.Stop
         );
         await Eventually.HoldsAsync(
-            "the agent to be told",
+            "the agent to be notified",
             TestAgent.Soon,
             () => agent.WasToldOf(DcsChange.Failover) && agent.WasToldOf(DcsChange.Config),
             TestAgent.Stop
@@ -69,7 +69,7 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman2/config", "{}");
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman", "not a key of the cluster");
-        await _client.WriteAsync(DcsRecord.Config, "{}", null, Soon, Stop);
+        await _client.WriteAsync(DcsRecord.Config, "{}", expected: null, Soon, Stop);
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/members/x", "{}");
         Assert.Equal(WriteOutcome.Written, await _client.DeleteClusterAsync(Soon, Stop));
         var keys = await EtcdCtl.RunAsync(_etcd.Hosts, "get", "--prefix", "--keys-only", "/service");
@@ -128,11 +128,11 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
         var value = $$"""{"filler":"{{new string('x', 30_000)}}"}""";
         var outcome = WriteOutcome.Written;
 
-        // etcd looks at its size when it commits a batch, so a few quick writes may pass before it notices.
+        // etcd checks its quota when it commits a batch, so the first few writes may succeed.
         var began = TimeProvider.System.GetTimestamp();
         while (outcome == WriteOutcome.Written && TimeProvider.System.GetElapsedTime(began) < TimeSpan.FromSeconds(20))
         {
-            outcome = await client.WriteAsync(DcsRecord.Config, value, null, Soon, Stop);
+            outcome = await client.WriteAsync(DcsRecord.Config, value, expected: null, Soon, Stop);
         }
 
         Assert.Equal(WriteOutcome.Denied, outcome);
@@ -156,7 +156,9 @@ public sealed class A_tool_at_etcd : IAsyncLifetime
             {
                 using var client = await listener.AcceptTcpClientAsync(Stop);
                 await client.GetStream().WriteAsync("HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray(), Stop);
-                await client.GetStream().CopyToAsync(Stream.Null, Stop); // it hangs up, not we: a reset would tell nothing
+
+                // Wait for the client to close the connection. A reset would hide the HTTP error.
+                await client.GetStream().CopyToAsync(Stream.Null, Stop);
             }
             catch (Exception e)
                 when (e is System.Net.Sockets.SocketException or InvalidOperationException or IOException)

@@ -5,7 +5,9 @@ using HaAgent.Core.Pump;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>What every store must do, whatever it is made of. Each store's tests derive from this.</summary>
+/// <summary>
+/// The tests that every <see cref="IDcs"/> implementation must pass. Each implementation has a derived test class.
+/// </summary>
 public abstract class DcsContract
 {
     private const string Member = """{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running"}""";
@@ -14,7 +16,7 @@ public abstract class DcsContract
 
     private static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    /// <summary>By which the store and its agents live.</summary>
+    /// <summary>The clock that the DCS and the agents use.</summary>
     protected virtual TimeProvider Clock => TimeProvider.System;
 
     private Instant Soon => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
@@ -303,17 +305,17 @@ public abstract class DcsContract
                 await WriteAsync(a, DcsRecord.Status, $$"""{"optime":{{i}}}""");
             }
 
-            // The other's request comes after all echoes of those writes.
+            // The watch delivers events in order, so this notification follows the events of all writes above.
             var request = Told(a, DcsChange.Failover);
             await WriteAsync(b, DcsRecord.Failover, """{"member":"b"}""");
             await request.WaitAsync(TimeSpan.FromSeconds(10), Clock, Stop);
             Assert.False(woken.IsCompleted);
         });
 
-    /// <summary>An agent of that name on the store; closed by the contract.</summary>
+    /// <summary>Starts the DCS client of an agent with this name. The base class disposes it.</summary>
     protected abstract IDcs Start(string name);
 
-    /// <summary>Runs a test where and when its agents live.</summary>
+    /// <summary>Runs a test. The simulator overrides this to run the test in simulated time.</summary>
     protected virtual Task RunAsync(Func<Task> test) => test();
 
     private Task TestAsync(Func<Task> test) =>
@@ -351,7 +353,8 @@ public abstract class DcsContract
 
     private static Task Told(IDcs dcs, DcsChange wanted)
     {
-        // On a pump everything stays on it; elsewhere nobody's thread runs the test.
+        // On an event loop, continuations must stay on the loop thread. Otherwise the test must not continue on the
+        // thread that raises the event.
         var told =
             SynchronizationContext.Current is LoopContext
                 ? new TaskCompletionSource()

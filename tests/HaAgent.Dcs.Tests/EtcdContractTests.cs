@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>One etcd for all tests of the contract; each test has a cluster of its own in it.</summary>
+/// <summary>One etcd server for all contract tests. Each test uses its own scope.</summary>
 public sealed class SharedEtcd : SharedServer<EtcdServers>, IAsyncLifetime
 {
     protected override Task<EtcdServers> StartAsync() => EtcdServers.StartAsync();

@@ -9,7 +9,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>etcd is restored from a snapshot or wiped while an agent holds the leader key.</summary>
+/// <summary>Tests a restore or a wipe of etcd while an agent holds the leader lock.</summary>
 public sealed class EtcdRestoreTests : IAsyncLifetime
 {
     private const string Status = "/service/batman/status";

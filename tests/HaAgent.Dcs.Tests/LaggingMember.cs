@@ -3,10 +3,10 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>Makes a real member's answers look as if they came from before or after an election.</summary>
+/// <summary>Changes the Raft term in etcd's responses, to simulate a lagging member or an election.</summary>
 internal sealed class LaggingMember
 {
-    /// <summary>How many raft terms to add to an answer of an address.</summary>
+    /// <summary>Returns the number to add to the Raft term, given the endpoint and the response.</summary>
     public Func<Uri, object, long> Shift { get; set; } = (_, _) => 0;
 
     public IGrpcChannel Wrap(Uri address, IGrpcChannel channel) => new Channel(this, address, channel);

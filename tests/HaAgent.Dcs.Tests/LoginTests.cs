@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>An etcd that lets in only who has a password. Each token that it gives can be void at the next call.</summary>
+/// <summary>Tests authentication against an etcd that requires a password.</summary>
 public sealed class A_login_at_etcd : IAsyncLifetime
 {
     private const string User = "haagent";
@@ -34,7 +34,7 @@ public sealed class A_login_at_etcd : IAsyncLifetime
     [Fact]
     public async Task Is_renewed_wherever_its_token_runs_out()
     {
-        (string What, Func<Task<bool>> Do)[] steps =
+        (string Name, Func<Task<bool>> Run)[] steps =
         [
             ("create", async () =>
                 await _agent.Dcs.CreateAsync(
@@ -66,13 +66,13 @@ public sealed class A_login_at_etcd : IAsyncLifetime
             Assert.True(await step(), what);
         }
 
-        // The watch is a call like others, only longer.
+        // The watch must also keep working.
         await VoidTokensAsync();
-        await _etcd.WriteAsync("/service/batman/leader", "somebody");
+        await _etcd.WriteAsync("/service/batman/leader", "other");
         await Eventually.HoldsAsync(
-            "the watch to show it",
+            "the watch to deliver the new leader",
             TestAgent.Soon,
-            () => _agent.View.LeaderName.Value == "somebody",
+            () => _agent.View.LeaderName.Value == "other",
             TestAgent.Stop
         );
     }
@@ -85,13 +85,13 @@ public sealed class A_login_at_etcd : IAsyncLifetime
         await VoidTokensAsync();
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
 
-        // First the file, then etcd.
+        // Change the password in the file first.
         await ReloadAsync("new secret");
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
         await _etcd.ChangePasswordAsync(User, "new secret");
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
 
-        // First etcd, then the file.
+        // Change the password in etcd first.
         await _etcd.ChangePasswordAsync(User, "newer secret");
         Assert.Equal(LeaseOutcome.Unknown, (await _agent.RenewAsync()).Outcome);
         Assert.NotNull(_agent.Dcs.LoginRefused);
@@ -113,7 +113,7 @@ public sealed class A_login_at_etcd : IAsyncLifetime
         await _etcd.GrantAsync("newcomer");
         await VoidTokensAsync();
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
-        await _etcd.ChangePasswordAsync(User, "nobody knows it");
+        await _etcd.ChangePasswordAsync(User, "unknown to the agent");
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
         Assert.Equal(WriteOutcome.Written, await _agent.WriteMemberAsync("{}"));
     }
@@ -131,20 +131,21 @@ public sealed class A_login_at_etcd : IAsyncLifetime
         new() { ["username"] = user, ["password"] = password };
 }
 
-/// <summary>The token of a login, which several calls use at a time.</summary>
+/// <summary>Tests the auth token, which concurrent calls share.</summary>
 public sealed class A_token
 {
     [Fact]
     public async Task Stays_in_use_until_there_is_another()
     {
-        var login = new EtcdLogin(new("haagent", "secret"), "etcd3", new(NullLogger.Instance), NullLogger.Instance);
-        Assert.True(
-            (
-                await login.AuthenticateAsync(
-                    Answering(Task.FromResult(GrpcReply<AuthenticateResponse>.Of(new() { Token = "first" })))
-                )
-            ).IsOk
+        var login = new EtcdLogin(
+            new EtcdUser("haagent", "secret"),
+            "etcd3",
+            new EtcdNotices(NullLogger.Instance),
+            NullLogger.Instance
         );
+        var first = GrpcReply<AuthenticateResponse>.Of(new AuthenticateResponse { Token = "first" });
+        var status = await login.AuthenticateAsync(Answering(Task.FromResult(first)));
+        Assert.True(status.IsOk);
 
         var answer = new TaskCompletionSource<GrpcReply<AuthenticateResponse>>();
         var again = login.AuthenticateAsync(Answering(answer.Task));

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>A TCP relay that can lose answers after their effect, or go silent altogether.</summary>
+/// <summary>A TCP proxy that can drop the server's responses while still forwarding requests.</summary>
 internal sealed class LossyProxy : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -24,10 +24,10 @@ internal sealed class LossyProxy : IAsyncDisposable
 
     public string Endpoint => $"127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}";
 
-    /// <summary>Requests still reach the server; nothing comes back.</summary>
+    /// <summary>Starts dropping responses. Requests still reach the server.</summary>
     public void LoseAnswers() => _losesAnswers = true;
 
-    /// <summary>Ends what was lossy; new connections work.</summary>
+    /// <summary>Closes all connections. New connections work normally.</summary>
     public void Heal()
     {
         _losesAnswers = false;
@@ -37,7 +37,7 @@ internal sealed class LossyProxy : IAsyncDisposable
         }
     }
 
-    /// <summary>Connections made from now on work, those there are stay half open.</summary>
+    /// <summary>Stops dropping responses. A connection that has already lost data stays half-open.</summary>
     public void HealNewConnections() => _losesAnswers = false;
 
     public async ValueTask DisposeAsync()
@@ -79,7 +79,7 @@ internal sealed class LossyProxy : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
         {
-            // Either side went away.
+            // The client or the server has closed the connection.
         }
         finally
         {
@@ -102,7 +102,7 @@ internal sealed class LossyProxy : IAsyncDisposable
                 return;
             }
 
-            // A connection that has lost bytes stays dead: what would follow makes no sense to its client.
+            // A connection that has lost bytes stays dead, because the client could not parse the rest of the stream.
             isDead |= isAnswer && _losesAnswers;
             if (!isDead)
             {

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>The effect took place, the answer was lost.</summary>
+/// <summary>Tests requests that etcd applies but whose replies are lost.</summary>
 public sealed class A_lost_reply : IAsyncLifetime
 {
     private static readonly EtcdTiming Timing = new(
@@ -47,7 +47,7 @@ public sealed class A_lost_reply : IAsyncLifetime
     [Fact]
     public async Task To_the_taking_of_the_leader_key_is_found_by_the_next_try()
     {
-        // The connection of the lease path is there before answers are lost on it.
+        // Open the lease connection before responses are dropped.
         await _agent.Dcs.KeepSessionAsync(_agent.NotAfter, TestAgent.Stop);
         _proxy.LoseAnswers();
         var acquiring = _agent.AcquireAsync();
@@ -71,7 +71,7 @@ public sealed class A_lost_reply : IAsyncLifetime
         Assert.Equal(LeaseOutcome.Unknown, (await _agent.AcquireAsync()).Outcome);
     }
 
-    /// <summary>The deletion may still be under way. It names the lease, and what is held later hangs on another.</summary>
+    /// <summary>A delayed deletion is conditional on the old lease, and the reacquired key has a new one.</summary>
     [Fact]
     public async Task To_the_giving_up_of_the_leader_key_leaves_no_hold_on_a_key_that_is_taken_anew()
     {
@@ -83,7 +83,7 @@ public sealed class A_lost_reply : IAsyncLifetime
         Assert.Equal(LeaseOutcome.Held, again.Outcome);
         Assert.NotEqual(before.LeaseId, again.LeaseId);
 
-        // As the deletion would have arrived now.
+        // Simulate the deletion arriving only now.
         using var late = Late();
         const string Leader = "/service/batman/leader";
         var write = await late.TransactAsync(
@@ -121,7 +121,10 @@ public sealed class A_lost_reply : IAsyncLifetime
         Assert.Equal(WriteOutcome.Written, await writing);
     }
 
-    /// <summary>The same agent leads again, on the same lease, and nobody has changed the key. But another has led, and has relied on it.</summary>
+    /// <summary>
+    /// The delayed write must fail even if the same agent leads again on the same lease and the key is unchanged,
+    /// because the leader in between has relied on the old value.
+    /// </summary>
     [Fact]
     public async Task Leaves_no_write_of_a_leader_under_way_that_counts_after_another_has_led()
     {
@@ -146,7 +149,7 @@ public sealed class A_lost_reply : IAsyncLifetime
         var now = ((DcsReading.Answered)await _witness.Dcs.ReadFreshAsync(_witness.NotAfter, TestAgent.Stop))
             .Cluster
             .Leader!;
-        Assert.Equal(WriteOutcome.Written, await WriteAsync(new(now.LeaseId, now.CreateRevision)));
+        Assert.Equal(WriteOutcome.Written, await WriteAsync(new LeaderTerm(now.LeaseId, now.CreateRevision)));
 
         async Task<WriteOutcome> WriteAsync(LeaderTerm of) =>
             (
@@ -172,7 +175,7 @@ public sealed class A_lost_reply : IAsyncLifetime
         var before = Instant.Now(TimeProvider.System);
         var renewing = _agent.RenewAsync();
         await Eventually.HoldsAsync(
-            "the first try to be given up",
+            "the first attempt to time out",
             TestAgent.Soon,
             () => endpoint.Channel(EtcdPath.Lease) != channel,
             TestAgent.Stop
@@ -180,7 +183,7 @@ public sealed class A_lost_reply : IAsyncLifetime
         _proxy.HealNewConnections();
         var renewed = await renewing;
         Assert.Equal(LeaseOutcome.Held, renewed.Outcome);
-        // Two seconds of the six: what confirmed it was sent after the first try was given up.
+        // The first attempt times out after 2 of the 6 seconds. The lease must count from the retry.
         Assert.True(
             renewed.SentAt - before > TimeSpan.FromSeconds(1.5),
             $"counted from {renewed.SentAt - before} after the start"
@@ -235,7 +238,7 @@ public sealed class A_lost_reply : IAsyncLifetime
         _proxy.LoseAnswers();
         var claiming = _agent.Dcs.CreateAsync(DcsRecord.Initialize, "", _agent.NotAfter, TestAgent.Stop);
         await Eventually.HoldsAsync(
-            "the first try to be given up",
+            "the first attempt to time out",
             TestAgent.Soon,
             () => endpoint.Channel(EtcdPath.Bulk) != channel,
             TestAgent.Stop
@@ -250,31 +253,33 @@ public sealed class A_lost_reply : IAsyncLifetime
         await using var agent = await TestAgent.StartReadyAsync(
             "b",
             _proxy.Endpoint,
-            new(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3)),
+            new EtcdTiming(TimeSpan.FromSeconds(30), TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(3)),
             new JsonObject { ["use_proxies"] = true }
         );
         _proxy.LoseAnswers();
         await _witness.AcquireAsync();
         var silent = await Eventually.HoldsAsync(
-            "the picture to be withdrawn",
+            "the cache to expire",
             TestAgent.Soon,
             () => agent.Dcs.Latest is DcsReading.Silent,
             TestAgent.Stop
         );
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"half-open watch: picture withdrawn after {silent.TotalSeconds:F1} s"
+            $"half-open watch: cache expired after {silent.TotalSeconds:F1} s"
         );
         _proxy.HealNewConnections();
         var back = await Eventually.HoldsAsync(
-            "the picture to come back",
+            "the cache to be current again",
             TestAgent.Soon,
             () => agent.Dcs.Latest is DcsReading.Answered { Cluster.IsUnlocked: false },
             TestAgent.Stop
         );
-        TestContext.Current.TestOutputHelper?.WriteLine($"and back after {back.TotalSeconds:F1} s");
+        TestContext.Current.TestOutputHelper?.WriteLine($"cache current again after {back.TotalSeconds:F1} s");
     }
 
-    /// <summary>Sends what would have been under way all the time.</summary>
+    /// <summary>
+    /// Creates a client that sends the requests that are supposed to have been delayed in the network.
+    /// </summary>
     private EtcdClient Late() =>
         new(
             EtcdOptions.Read(new JsonObject { ["hosts"] = _etcd.Hosts }, "batman", "service", "late"),

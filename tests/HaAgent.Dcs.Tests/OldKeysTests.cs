@@ -5,11 +5,10 @@ using System.Text;
 using Etcdserverpb;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Testing.Etcd;
-using static HaAgent.Dcs.Etcd.OldKeySpace;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>Keys that only etcd's v2 protocol shows, asked for in a real etcd.</summary>
+/// <summary>Tests the check for keys in etcd's v2 key space.</summary>
 public sealed class Keys_of_the_old_protocol
 {
     private const string Path = "/v2/keys/service/batman";
@@ -29,7 +28,7 @@ public sealed class Keys_of_the_old_protocol
         var found = Assert.IsType<OldKeys.Found>(await AskAsync(agent));
         Assert.Equal(etcd.Members[0].ClientUrl + Path, found.Url);
 
-        // A cluster that has ended leaves its empty directories behind.
+        // A deleted cluster leaves empty directories behind.
         await PutAsync("/members/a");
         await http.DeleteAsync(new Uri(Path + "/leader", UriKind.Relative), TestAgent.Stop);
         Assert.IsType<OldKeys.Found>(await AskAsync(agent));
@@ -54,7 +53,7 @@ public sealed class Keys_of_the_old_protocol
         await etcd.Members[2].KillAsync();
         Assert.IsType<OldKeys.Unclear>(await AskAsync(agent));
 
-        // Who is told of one member only asks the others too.
+        // An agent with only one configured endpoint also queries the other members.
         await using var narrow = await TestAgent.StartReadyAsync(
             "b",
             etcd.Members[0].Endpoint,
@@ -76,12 +75,12 @@ public sealed class Keys_of_the_old_protocol
                 new Member { ID = 1, ClientURLs = { "http://a:1", "http://localhost:2379" } },
                 new Member { ID = 2, ClientURLs = { "http://localhost:2379" } },
                 new Member { ID = 3, ClientURLs = { "http://localhost:2379" } },
-                new Member { ID = 4 }, // was added and never started
+                new Member { ID = 4 }, // Added, but never started.
             },
         };
         var answered = new Uri("http://b:1");
-        Assert.Equal("http://a:1/, http://b:1/, ", Text(Addresses(list, answered, isProxy: false)));
-        Assert.Equal("http://a:1/, , , http://b:1/", Text(Addresses(list, answered, isProxy: true)));
+        Assert.Equal("http://a:1/, http://b:1/, ", Text(OldKeySpace.Addresses(list, answered, isProxy: false)));
+        Assert.Equal("http://a:1/, , , http://b:1/", Text(OldKeySpace.Addresses(list, answered, isProxy: true)));
 
         static string Text(ImmutableArray<ImmutableArray<Uri>> members) =>
             string.Join(", ", members.Select(urls => string.Join(' ', urls)));
@@ -105,42 +104,53 @@ public sealed class Keys_of_the_old_protocol
         await client
             .GetStream()
             .WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 2000000000\r\n\r\n"u8.ToArray(), TestAgent.Stop);
-        Assert.DoesNotContain(
-            "no answer in time",
-            Assert.IsType<OldKeys.Unclear>(await asking).Why,
-            StringComparison.Ordinal
-        );
+        Assert.DoesNotContain("timed out", Assert.IsType<OldKeys.Unclear>(await asking).Why, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(404, "404 page not found\n", Answer.NotServed)]
-    [InlineData(404, "<html>404 Not Found nginx</html>", Answer.Unclear)]
-    [InlineData(404, """{"errorCode":100,"message":"Key not found","cause":"/service","index":5}""", Answer.NoKeys)]
-    [InlineData(404, """{"errorCode":300}""", Answer.Unclear)]
-    [InlineData(401, """{"message":"Insufficient credentials"}""", Answer.Unclear)]
-    [InlineData(500, """{"errorCode":300,"message":"Raft Internal Error"}""", Answer.Unclear)]
-    [InlineData(200, "", Answer.Unclear)]
-    [InlineData(200, "[]", Answer.Unclear)]
-    [InlineData(200, """{"node":{"key":"/a","dir":true,"nodes":[{"key":"/a/b","dir":true}]}}""", Answer.NoKeys)]
+    [InlineData(404, "404 page not found\n", OldKeySpace.Answer.NotServed)]
+    [InlineData(404, "<html>404 Not Found nginx</html>", OldKeySpace.Answer.Unclear)]
+    [InlineData(
+        404,
+        """{"errorCode":100,"message":"Key not found","cause":"/service","index":5}""",
+        OldKeySpace.Answer.NoKeys
+    )]
+    [InlineData(404, """{"errorCode":300}""", OldKeySpace.Answer.Unclear)]
+    [InlineData(401, """{"message":"Insufficient credentials"}""", OldKeySpace.Answer.Unclear)]
+    [InlineData(500, """{"errorCode":300,"message":"Raft Internal Error"}""", OldKeySpace.Answer.Unclear)]
+    [InlineData(200, "", OldKeySpace.Answer.Unclear)]
+    [InlineData(200, "[]", OldKeySpace.Answer.Unclear)]
+    [InlineData(
+        200,
+        """{"node":{"key":"/a","dir":true,"nodes":[{"key":"/a/b","dir":true}]}}""",
+        OldKeySpace.Answer.NoKeys
+    )]
     [InlineData(
         200,
         """{"node":{"key":"/a","dir":true,"nodes":[{"key":"/a/b","dir":true},{"key":"/a/c","value":""}]}}""",
-        Answer.HasKeys
+        OldKeySpace.Answer.HasKeys
     )]
-    internal void Are_judged_by_what_etcd_itself_says(int code, string body, Answer expected) =>
-        Assert.Equal(expected, Judge(code, body));
+    internal void Are_judged_by_what_etcd_itself_says(int code, string body, OldKeySpace.Answer expected) =>
+        Assert.Equal(expected, OldKeySpace.Judge(code, body));
 
     [Theory]
-    [InlineData("Unclear NotServed HasKeys", "Found")]
-    [InlineData("Unclear Unclear NoKeys", "None")] // who serves the protocol speaks for all
-    [InlineData("NotServed NotServed", "None")]
-    [InlineData("NotServed Unclear", "Unclear")]
-    [InlineData("Unclear Unclear", "Unclear")]
-    public void Are_judged_by_all_members_together(string answers, string expected)
-    {
-        var verdict = Verdict([.. answers.Split(' ').Select(answer => ("http://a", Enum.Parse<Answer>(answer), ""))]);
-        Assert.Equal(expected, verdict.GetType().Name);
-    }
+    [InlineData(
+        typeof(OldKeys.Found),
+        OldKeySpace.Answer.Unclear,
+        OldKeySpace.Answer.NotServed,
+        OldKeySpace.Answer.HasKeys
+    )]
+    [InlineData(
+        typeof(OldKeys.None),
+        OldKeySpace.Answer.Unclear,
+        OldKeySpace.Answer.Unclear,
+        OldKeySpace.Answer.NoKeys
+    )]
+    [InlineData(typeof(OldKeys.None), OldKeySpace.Answer.NotServed, OldKeySpace.Answer.NotServed)]
+    [InlineData(typeof(OldKeys.Unclear), OldKeySpace.Answer.NotServed, OldKeySpace.Answer.Unclear)]
+    [InlineData(typeof(OldKeys.Unclear), OldKeySpace.Answer.Unclear, OldKeySpace.Answer.Unclear)]
+    internal void CombinesResultsOfAllMembers(Type expected, params OldKeySpace.Answer[] answers) =>
+        Assert.IsType(expected, OldKeySpace.Verdict([.. answers.Select(answer => ("http://a", answer, ""))]));
 
     private static Task<OldKeys> AskAsync(TestAgent agent) =>
         agent.Dcs.AskOldKeysAsync(TimeSpan.FromSeconds(10), TestAgent.Stop);

@@ -7,7 +7,7 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>What an operator does at the store behind an agent's back.</summary>
+/// <summary>Tests changes that an operator makes directly in etcd while an agent holds the leader lock.</summary>
 public sealed class An_operator_at_etcd : IAsyncLifetime
 {
     private const string Leader = "/service/batman/leader";
@@ -44,18 +44,22 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "del", Leader);
         var took = await Eventually.HoldsAsync(
-            "the leader to be told",
+            "the leader to be notified",
             TestAgent.Soon,
             () => _agent.WasToldOf(DcsChange.Leader),
             TestAgent.Stop
         );
-        TestContext.Current.TestOutputHelper?.WriteLine($"told {took.TotalMilliseconds:F0} ms after etcdctl had ended");
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"notified {took.TotalMilliseconds:F0} ms after etcdctl had ended"
+        );
         Assert.True(_agent.View.IsUnlocked);
         Assert.Equal(LeaseOutcome.NotHeld, (await _agent.RenewAsync()).Outcome);
         Assert.Equal(LeaseOutcome.NotHeld, (await _agent.RenewAsync()).Outcome);
     }
 
-    /// <summary>A copied machine: its agent begins beside a server that runs, and does not know yet whether the name in the key is its own.</summary>
+    /// <summary>
+    /// On a cloned machine, the second agent starts before it knows whether the leader key with its name is its own.
+    /// </summary>
     [Fact]
     public async Task Who_gives_two_agents_one_name_does_not_make_the_second_one_leader()
     {
@@ -63,10 +67,13 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         copy.Dcs.IsNameUnclear = true;
         Assert.Equal(LeaseOutcome.Unknown, (await copy.RenewAsync()).Outcome);
         Assert.Equal(WriteOutcome.Refused, await copy.ReleaseAsync());
-        Assert.Equal(WriteOutcome.Unknown, await copy.WriteMemberAsync("{}")); // what is there tells where the other one answers
+
+        // The member key contains the other agent's addresses and must not be overwritten.
+        Assert.Equal(WriteOutcome.Unknown, await copy.WriteMemberAsync("{}"));
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
 
-        copy.Dcs.IsNameUnclear = false; // nobody else answers: it was this node's own agent, from before
+        // The name check concludes that the key belongs to an earlier agent process of this node.
+        copy.Dcs.IsNameUnclear = false;
         Assert.Equal(LeaseOutcome.Held, (await copy.RenewAsync()).Outcome);
     }
 
@@ -97,9 +104,10 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     [Fact]
     public async Task Who_empties_the_store_is_noticed_although_it_has_the_same_name_and_counts_from_the_beginning()
     {
+        // Raise the revision above any that the wiped etcd will reach.
         for (var i = 0; i < 20; i++)
         {
-            await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/history", $"[{i}]"); // more writes than the new store will have seen
+            await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/history", $"[{i}]");
         }
 
         await _etcd.Members[0].WipeAsync();
@@ -108,7 +116,7 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         foreach (var agent in (TestAgent[])[_witness, _agent])
         {
             await Eventually.HoldsAsync(
-                "nobody leads",
+                "the cluster to be empty",
                 TestAgent.Soon,
                 () => agent.Dcs.Latest is DcsReading.Answered { Cluster: { IsUnlocked: true, Members: [] } },
                 TestAgent.Stop
@@ -121,14 +129,14 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     [Fact]
     public async Task Who_writes_another_name_into_the_leader_key_ends_the_lease_on_it()
     {
-        await EtcdCtl.RunAsync(_etcd.Hosts, "put", Leader, "somebody");
+        await EtcdCtl.RunAsync(_etcd.Hosts, "put", Leader, "other");
         await Eventually.HoldsAsync(
-            "the leader to be told",
+            "the leader to be notified",
             TestAgent.Soon,
             () => _agent.WasToldOf(DcsChange.Leader),
             TestAgent.Stop
         );
-        Assert.Equal(new NodeName("somebody"), _agent.View.LeaderName);
+        Assert.Equal(new NodeName("other"), _agent.View.LeaderName);
         Assert.Equal(LeaseOutcome.NotHeld, (await _agent.RenewAsync(mayCreate: true)).Outcome);
         Assert.Equal(WriteOutcome.Refused, await _agent.ReleaseAsync());
     }
@@ -146,7 +154,7 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", Leader, "a");
         await Eventually.HoldsAsync(
-            "the leader to be told",
+            "the leader to be notified",
             TestAgent.Soon,
             () => _agent.WasToldOf(DcsChange.Leader),
             TestAgent.Stop
@@ -154,7 +162,7 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         var renewed = await _agent.RenewAsync();
         Assert.Equal(LeaseOutcome.Held, renewed.Outcome);
         await Eventually.HoldsAsync(
-            "the key to hang on the lease",
+            "the key to be attached to the lease",
             TestAgent.Soon,
             () => _witness.View.Leader?.LeaseId == renewed.LeaseId,
             TestAgent.Stop
@@ -166,13 +174,13 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     {
         await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", _agent.View.Leader!.LeaseId.ToString("x"));
         await Eventually.HoldsAsync(
-            "the leader to be told",
+            "the leader to be notified",
             TestAgent.Soon,
             () => _agent.WasToldOf(DcsChange.Leader),
             TestAgent.Stop
         );
         await Eventually.HoldsAsync(
-            "the missing member key to be told",
+            "the missing member key to be notified",
             TestAgent.Soon,
             () => _agent.WasToldOf(DcsChange.Members),
             TestAgent.Stop
@@ -191,17 +199,17 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     public async Task Who_revokes_the_lease_of_a_replica_makes_its_next_write_get_another()
     {
         await _witness.WriteMemberAsync("""{"state":"running","role":"replica"}""");
-        var lease = _witness.View.Find(new("b"))!.LeaseId;
+        var lease = _witness.View.Find(new NodeName("b"))!.LeaseId;
         await EtcdCtl.RunAsync(_etcd.Hosts, "lease", "revoke", lease.ToString("x"));
         await Eventually.HoldsAsync(
-            "the member key to go",
+            "the member key to be deleted",
             TestAgent.Soon,
-            () => _witness.View.Find(new("b")) is null,
+            () => _witness.View.Find(new NodeName("b")) is null,
             TestAgent.Stop
         );
         Assert.Equal(WriteOutcome.Refused, await _witness.WriteMemberAsync("""{"state":"running","role":"replica"}"""));
         Assert.Equal(WriteOutcome.Written, await _witness.WriteMemberAsync("""{"state":"running","role":"replica"}"""));
-        Assert.NotEqual(lease, _witness.View.Find(new("b"))!.LeaseId);
+        Assert.NotEqual(lease, _witness.View.Find(new NodeName("b"))!.LeaseId);
     }
 
     [Fact]
@@ -231,7 +239,7 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         Assert.Equal((LeaseOutcome.Held, TimeSpan.FromSeconds(20)), (renewed.Outcome, renewed.GuaranteedFor));
         Assert.Equal((created, renewed.LeaseId), (_agent.View.Leader!.CreateRevision, _agent.View.Leader!.LeaseId));
         Assert.Equal(WriteOutcome.Written, await _agent.WriteMemberAsync("""{"state":"running"}"""));
-        Assert.Equal(renewed.LeaseId, _agent.View.Find(new("a"))!.LeaseId);
+        Assert.Equal(renewed.LeaseId, _agent.View.Find(new NodeName("a"))!.LeaseId);
     }
 
     [Fact]
@@ -239,10 +247,7 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
     {
         var status = await EtcdCtl.RunAsync(_etcd.Hosts, "endpoint", "status", "--write-out", "json");
         var version = (string)JsonNode.Parse(status)![0]!["Status"]!["version"]!;
-        Assert.SkipWhen(
-            EtcdVersions.Warning(version) is null,
-            $"etcd {version} ends no lease early: there is nothing to tell."
-        );
+        Assert.SkipWhen(EtcdVersions.Warning(version) is null, $"etcd {version} does not have the lease bug.");
         await Eventually.HoldsAsync(
             "the notice",
             TestAgent.Soon,
@@ -257,7 +262,7 @@ public sealed class An_operator_at_etcd : IAsyncLifetime
         await using var hasty = await TestAgent.StartReadyAsync(
             "c",
             _etcd.Hosts,
-            new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3))
+            new EtcdTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3))
         );
         await hasty.WriteMemberAsync("""{"state":"running"}""");
         await hasty.WriteMemberAsync("""{"state":"stopped"}""");

@@ -6,7 +6,6 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>The <c>etcd3</c> section of the configuration.</summary>
 public sealed class The_etcd_section
 {
     [Theory]

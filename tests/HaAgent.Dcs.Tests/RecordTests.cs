@@ -9,7 +9,7 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>Values as peers of any age write them.</summary>
+/// <summary>Tests reading and writing the DCS records, in the formats of all Patroni versions.</summary>
 public sealed class A_stored_record
 {
     private const string Head =
@@ -148,9 +148,11 @@ public sealed class A_stored_record
 
     [Theory]
     [InlineData("""{"highest":6,"current":6,"parent":4,"from":1}""", 6)]
-    [InlineData("""{"highest":6,"current":6,"parent":4,"from":2}""", 5)] // a leader of another kind began another one from there
-    [InlineData("""{"highest":6,"current":3,"parent":2,"from":1}""", 5)] // a leader of another kind has written the history since
-    [InlineData("""{"highest":6,"current":0,"parent":0}""", 5)] // reserved, and not begun
+    // A Patroni leader branched from the same parent timeline.
+    [InlineData("""{"highest":6,"current":6,"parent":4,"from":2}""", 5)]
+    // A Patroni leader has written the history since.
+    [InlineData("""{"highest":6,"current":3,"parent":2,"from":1}""", 5)]
+    [InlineData("""{"highest":6,"current":0,"parent":0}""", 5)] // Timeline 6 was reserved, but never started.
     [InlineData("garbage", 5)]
     public void Of_timelines_tells_the_number_that_the_history_does_not(string value, int timeline) =>
         Assert.Equal(
@@ -221,7 +223,7 @@ public sealed class A_stored_record
     public void That_we_write_reads_back_as_it_was()
     {
         var json = MemberRecordWriter.Write(
-            new()
+            new MemberRecordFields
             {
                 ConnUrl = "postgres://10.0.0.1:5432/postgres",
                 ApiUrl = "http://10.0.0.1:8008/patroni",
@@ -275,7 +277,7 @@ public sealed class A_stored_record
     [InlineData("""{"haagent":{"features":{"short-ttl":true},"ttl":0}}""")]
     [InlineData("""{"haagent":{"features":[["short-ttl"],null,7,"short"],"ttl":-5}}""")]
     [InlineData("garbage")]
-    public void That_does_not_say_so_does_not(string value) // S6
+    public void That_does_not_say_so_does_not(string value) // Invariant S6 in docs/invariants.md.
     {
         var member = Member(value);
         Assert.Equal((false, null), (member.CanKeepShortTimes, member.ShortTtl));
@@ -334,7 +336,7 @@ public sealed class A_stored_record
         Assert.Equal("""{"a": 1, "b": [1, 2]}""", JsonText.Spaced(JsonNode.Parse("""{"a":1,"b":[1,2]}""")));
     }
 
-    /// <summary>After a restore of etcd, the same revision can hold something else.</summary>
+    /// <summary>After a restore of etcd, the same revision can have a different value.</summary>
     [Fact]
     public void Of_a_member_is_read_again_when_anything_about_its_key_has_changed()
     {

@@ -5,7 +5,9 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>The fields and revisions by which the core notices that a disk or the DCS went back.</summary>
+/// <summary>
+/// Tests the fields and revisions from which the HA loop detects that a data directory or the DCS was restored.
+/// </summary>
 public sealed class RollbackEvidenceTests
 {
     [Fact]
@@ -63,7 +65,10 @@ public sealed class RollbackEvidenceTests
     public void ComparesKeys_WhenGlobalRevisionIsHigher(string value, long modified, long created, bool wentBack)
     {
         var cached = new CachedKeys(Epoch: 0, Revision: 7, [new("status", "same", 7, 5, Lease: 0)]);
-        var read = new KeysRead([new("status", value, modified, created, Lease: 0)], new() { Revision = 1000 });
+        var read = new KeysRead(
+            [new("status", value, modified, created, Lease: 0)],
+            new Etcdserverpb.ResponseHeader { Revision = 1000 }
+        );
         Assert.Equal(wentBack, cached.IsNewerThan(read));
     }
 
@@ -71,9 +76,9 @@ public sealed class RollbackEvidenceTests
     public void WakesLoop_WhenOnlyEpochOrMarkChanges()
     {
         var key = new StoredKey("sync", "{}", 7, 5, Lease: 0);
-        var cache = new KeyCache(new("a"));
+        var cache = new KeyCache(new NodeName("a"));
         cache.Rebuild([key], 7, epoch: 0, clusterId: 1);
-        Assert.Equal(new(1, 7), cache.State.Mark);
+        Assert.Equal(new DcsMark(1, 7), cache.State.Mark);
         var wakes = 0;
         cache.Changed += _ => wakes++;
 
@@ -86,7 +91,7 @@ public sealed class RollbackEvidenceTests
     [Fact]
     public void IgnoresRead_FromPreviousEpoch()
     {
-        var cache = new KeyCache(new("a"));
+        var cache = new KeyCache(new NodeName("a"));
         cache.Rebuild([], 2, epoch: 1);
         cache.Rebuild([new("leader", "b", 70, 70, Lease: 1)], 70, epoch: 0);
         Assert.True(cache.State.IsUnlocked);

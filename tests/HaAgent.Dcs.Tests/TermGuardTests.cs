@@ -12,7 +12,7 @@ public sealed class TermGuardTests
     {
         Assert.True(Accepts(term: 5));
         Assert.True(Accepts(term: 6, isRead: true));
-        Assert.Equal(new(Epoch: 0, Term: 6), _guard.Known);
+        Assert.Equal(new KnownTerm(Epoch: 0, Term: 6), _guard.Known);
     }
 
     [Fact]
@@ -20,7 +20,7 @@ public sealed class TermGuardTests
     {
         Accepts(term: 6);
         Assert.False(Accepts(term: 5));
-        Assert.Equal(new(Epoch: 0, Term: 6), _guard.Known);
+        Assert.Equal(new KnownTerm(Epoch: 0, Term: 6), _guard.Known);
     }
 
     [Fact]
@@ -28,7 +28,7 @@ public sealed class TermGuardTests
     {
         Accepts(term: 50);
         Assert.True(Accepts(term: 2, isRead: true));
-        Assert.Equal(new(Epoch: 1, Term: 2), _guard.Known);
+        Assert.Equal(new KnownTerm(Epoch: 1, Term: 2), _guard.Known);
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class TermGuardTests
         var sent = _guard.Known;
         Accepts(term: 6);
         Assert.False(Accepts(term: 5, isRead: true, sent: sent));
-        Assert.Equal(new(Epoch: 0, Term: 6), _guard.Known);
+        Assert.Equal(new KnownTerm(Epoch: 0, Term: 6), _guard.Known);
     }
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class TermGuardTests
     {
         Accepts(term: 5);
         Assert.True(Accepts(term: 1, cluster: 2));
-        Assert.Equal(new(Epoch: 1, Term: 1), _guard.Known);
+        Assert.Equal(new KnownTerm(Epoch: 1, Term: 1), _guard.Known);
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class TermGuardTests
         var sent = _guard.Known;
         Accepts(term: 2, isRead: true);
         Assert.False(Accepts(term: 50, isRead: true, sent: sent));
-        Assert.Equal(new(Epoch: 1, Term: 2), _guard.Known);
+        Assert.Equal(new KnownTerm(Epoch: 1, Term: 2), _guard.Known);
     }
 
     [Fact]
@@ -69,5 +69,5 @@ public sealed class TermGuardTests
     }
 
     private bool Accepts(ulong term, bool isRead = false, ulong cluster = 1, KnownTerm? sent = null) =>
-        _guard.Judge(new() { ClusterId = cluster, RaftTerm = term }, sent ?? _guard.Known, isRead) is null;
+        _guard.Judge(new ResponseHeader { ClusterId = cluster, RaftTerm = term }, sent ?? _guard.Known, isRead) is null;
 }

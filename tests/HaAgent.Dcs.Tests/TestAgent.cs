@@ -8,10 +8,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>One member's view of an etcd, with what it was told of changes.</summary>
+/// <summary>
+/// The <see cref="EtcdDcs"/> of one member in a test, with the change notifications that it has raised.
+/// </summary>
 internal sealed class TestAgent : IAsyncDisposable
 {
-    /// <summary>Patience for what happens by itself.</summary>
+    /// <summary>How long a test waits for an asynchronous event.</summary>
     public static readonly TimeSpan Soon = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentQueue<DcsChange> _changes = new();
@@ -26,10 +28,10 @@ internal sealed class TestAgent : IAsyncDisposable
 
     public EtcdDcs Dcs { get; }
 
-    /// <summary>What it is built on, to look at.</summary>
+    /// <summary>The underlying connection, for assertions about its state.</summary>
     public EtcdConnection Connection { get; }
 
-    /// <summary>How long each call may take.</summary>
+    /// <summary>The timeout of each DCS call.</summary>
     public TimeSpan Patience { get; }
 
     public Instant NotAfter => Instant.Now(TimeProvider.System) + Patience;
@@ -41,7 +43,8 @@ internal sealed class TestAgent : IAsyncDisposable
     public static TestAgent Start(string name, string hosts, EtcdTiming? timing = null, JsonObject? section = null) =>
         StartThrough(name, hosts, timing, wrap: null, section);
 
-    /// <param name="wrap">Puts something between the agent and the real channel.</param>
+    /// <summary>Starts an agent whose gRPC channels can be intercepted.</summary>
+    /// <param name="wrap">Wraps each real channel; null for no wrapper.</param>
     public static TestAgent StartThrough(
         string name,
         string hosts,

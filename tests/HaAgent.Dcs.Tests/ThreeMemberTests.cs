@@ -10,7 +10,7 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>What a cluster of three etcd members may do to an agent.</summary>
+/// <summary>Tests failures of members in a three-member etcd cluster.</summary>
 public sealed class Three_members : IAsyncLifetime
 {
     private static readonly EtcdTiming Timing = new(
@@ -62,7 +62,7 @@ public sealed class Three_members : IAsyncLifetime
         Assert.Equal(LeaseOutcome.Held, held.Outcome);
         _etcd.Members[frozen].Freeze();
 
-        // An election is between the tries now: one budget may not be enough for it, the lease must be.
+        // etcd must elect a new leader first. That may take longer than one retry_timeout, but not longer than the TTL.
         var renewed = await Eventually.YieldsAsync(
             "a renewal by another member",
             TestAgent.Soon,
@@ -101,7 +101,7 @@ public sealed class Three_members : IAsyncLifetime
         await agent.AcquireAsync();
         await _etcd.Members[2].KillAsync();
         await Eventually.HoldsAsync(
-            "a renewal without the third",
+            "a renewal without the third member",
             TestAgent.Soon,
             async () => (await agent.RenewAsync()).Outcome == LeaseOutcome.Held,
             TestAgent.Stop
@@ -110,13 +110,13 @@ public sealed class Three_members : IAsyncLifetime
         await _etcd.WaitUntilHealthyAsync();
         await _etcd.Members[0].KillAsync();
         await Eventually.HoldsAsync(
-            "a renewal without the first",
+            "a renewal without the first member",
             TestAgent.Soon,
             async () => (await agent.RenewAsync()).Outcome == LeaseOutcome.Held,
             TestAgent.Stop
         );
         await Eventually.HoldsAsync(
-            "the picture",
+            "the cache to be current",
             TestAgent.Soon,
             () => agent.Dcs.Latest is DcsReading.Answered,
             TestAgent.Stop
@@ -137,7 +137,7 @@ public sealed class Three_members : IAsyncLifetime
         Assert.Equal(LeaseOutcome.Unknown, renewed.Outcome);
         Assert.True(watch.Elapsed < Timing.RetryTimeout + TimeSpan.FromSeconds(1));
         await Eventually.HoldsAsync(
-            "the picture to be withdrawn",
+            "the cache to expire",
             TestAgent.Soon,
             () => agent.Dcs.Latest is DcsReading.Silent,
             TestAgent.Stop
@@ -146,12 +146,12 @@ public sealed class Three_members : IAsyncLifetime
         _etcd.Members[1].Thaw();
         _etcd.Members[2].Thaw();
         var back = await Eventually.HoldsAsync(
-            "the picture to be back",
+            "the cache to be current again",
             TestAgent.Soon,
             () => agent.Dcs.Latest is DcsReading.Answered,
             TestAgent.Stop
         );
-        Output?.WriteLine($"majority back: picture after {back.TotalSeconds:F2} s");
+        Output?.WriteLine($"quorum restored: cache current after {back.TotalSeconds:F2} s");
     }
 
     [Fact]
@@ -173,14 +173,14 @@ public sealed class Three_members : IAsyncLifetime
             TestAgent.Stop
         );
         await Eventually.HoldsAsync(
-            "the lease to end",
+            "the lease to expire",
             TestAgent.Soon,
             () => witness.View.IsUnlocked && witness.View.Members.IsEmpty,
             TestAgent.Stop
         );
         var after = Instant.Now(TimeProvider.System) - held.SentAt;
         Output?.WriteLine(
-            $"lease of {held.GuaranteedFor.TotalSeconds:F0} s: its end seen {after.TotalSeconds:F2} s after the keepalive was sent"
+            $"lease of {held.GuaranteedFor.TotalSeconds:F0} s: expiry seen {after.TotalSeconds:F2} s after the keepalive was sent"
         );
         Assert.True(after >= held.GuaranteedFor, $"ended after {after}");
     }
@@ -217,7 +217,7 @@ public sealed class Three_members : IAsyncLifetime
 
     private async Task<int> LeaderAsync() => _etcd.Members.ToList().IndexOf(await _etcd.LeaderAsync());
 
-    /// <summary>All endpoints, this one first.</summary>
+    /// <summary>Returns all endpoints, starting with the given member.</summary>
     private string First(int member) =>
         string.Join(',', _etcd.Members.Select((_, i) => _etcd.Members[(member + i) % 3].Endpoint));
 }

@@ -7,7 +7,7 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Dcs.Tests;
 
-/// <summary>TLS, names, addresses and users, against a real etcd.</summary>
+/// <summary>Tests TLS, IPv6 and authentication against a real etcd.</summary>
 public sealed class The_connection_to_etcd : IDisposable
 {
     private static readonly EtcdTiming Impatient = new(
@@ -62,10 +62,7 @@ public sealed class The_connection_to_etcd : IDisposable
     [Fact]
     public async Task Works_over_IPv6()
     {
-        Assert.SkipUnless(
-            Socket.OSSupportsIPv6 && File.Exists("/proc/net/if_inet6"),
-            "This machine has no IPv6: an address in brackets is only parsed here."
-        );
+        Assert.SkipUnless(Socket.OSSupportsIPv6 && File.Exists("/proc/net/if_inet6"), "This machine has no IPv6.");
         await using var etcd = await EtcdServers.StartAsync(new() { Address = "::1" });
         Assert.StartsWith("[::1]:", etcd.Hosts, StringComparison.Ordinal);
         await using var agent = await TestAgent.StartReadyAsync("a", etcd.Hosts);
@@ -82,18 +79,18 @@ public sealed class The_connection_to_etcd : IDisposable
         await using var agent = await TestAgent.StartReadyAsync("a", etcd.Hosts, section: User("secret"));
         Assert.Equal(LeaseOutcome.Held, (await agent.AcquireAsync()).Outcome);
 
-        // A new auth revision makes all tokens given before it invalid.
+        // A new auth revision invalidates all existing tokens.
         await EtcdCtl.RunAsync(etcd.Hosts, "--user", "root:secret", "user", "add", "other:other");
         Assert.Equal(LeaseOutcome.Held, (await agent.RenewAsync()).Outcome);
         Assert.Equal(WriteOutcome.Written, await agent.WriteAsync(DcsRecord.Config, """{"ttl":30}"""));
 
-        // So does a restart, for the simple tokens that etcd gives by default.
+        // A restart also invalidates them, because etcd keeps its default "simple" tokens in memory.
         await etcd.Members[0].KillAsync();
         etcd.Members[0].Start();
         await etcd.WaitUntilHealthyAsync();
         Assert.Equal(LeaseOutcome.Held, (await agent.RenewAsync()).Outcome);
         await Eventually.HoldsAsync(
-            "the picture",
+            "the cache to be current",
             TestAgent.Soon,
             () => agent.Dcs.Latest is DcsReading.Answered { Cluster.Config: not null },
             TestAgent.Stop

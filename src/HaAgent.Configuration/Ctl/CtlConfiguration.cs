@@ -8,13 +8,14 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Ctl;
 
 /// <summary>
-/// The configuration of the command line: the daemon's file, or the environment, without the daemon's checks.
+/// The configuration of <c>haagentctl</c>. It has the same format as the agent's configuration, but only the sections
+/// that <c>haagentctl</c> uses are validated.
 /// </summary>
 public sealed class CtlConfiguration
 {
     private static readonly string[] PathVariables = ["HAAGENTCTL_CONFIG_FILE", "PATRONICTL_CONFIG_FILE"];
 
-    /// <summary>Errors in the variables of other sections concern only the agent.</summary>
+    /// <summary>An invalid environment variable is an error only if it belongs to one of these sections.</summary>
     private static readonly string[] UsedSections = ["ctl", .. DcsSections.Supported];
 
     private CtlConfiguration(JsonObject root, string? path, ImmutableArray<string> warnings)
@@ -24,31 +25,38 @@ public sealed class CtlConfiguration
         Warnings = warnings;
     }
 
-    /// <summary>The whole tree, possibly empty. Password files are not read: see <see cref="SecretFiles"/>.</summary>
+    /// <summary>
+    /// The whole configuration, which may be empty. Password files are not resolved; see <see cref="SecretFiles"/>.
+    /// </summary>
     public JsonObject Root { get; }
 
-    /// <summary>The file or directory that was read; null: the environment alone.</summary>
+    /// <summary>The file or directory that was read; null if only the environment was used.</summary>
     public string? Path { get; }
 
-    /// <summary>Environment variables that could not be read.</summary>
+    /// <summary>One message for each invalid environment variable that was ignored.</summary>
     public ImmutableArray<string> Warnings { get; }
 
-    /// <summary>The cluster meant when no name is given; null when not set.</summary>
+    /// <summary>The default cluster name; null if it is not set.</summary>
     public string? Scope => ValueParsers.Text(Root["scope"]) is { Length: > 0 } scope ? scope : null;
 
-    /// <summary>As configured; <c>service</c> when not set.</summary>
+    /// <summary>The DCS namespace as configured; <c>service</c> if it is not set.</summary>
     public string Namespace => ValueParsers.Text(Root["namespace"]) ?? "service";
 
-    /// <exception cref="ConfigurationException">None is given, or none that this version can use.</exception>
+    /// <summary>Returns the name and the content of the DCS section.</summary>
+    /// <exception cref="ConfigurationException">There is no section for a supported DCS.</exception>
     public (string Name, JsonObject Section) DcsSection() => DcsSections.Choose(Root);
 
-    /// <param name="insecure">The option <c>-k</c>.</param>
+    /// <summary>Reads the settings for REST API requests.</summary>
+    /// <param name="insecure">Whether the <c>-k</c> option was given.</param>
     public CtlOptions Options(bool insecure) => CtlOptions.Read(Root, insecure);
 
-    /// <param name="optionPath">The value of <c>-c</c>; null when absent.</param>
-    /// <param name="environment">Of the process.</param>
-    /// <param name="dcsUrl">The value of <c>-d</c> or <c>DCS_URL</c>; null when absent.</param>
-    /// <exception cref="ConfigurationException">A named file that cannot be read, malformed YAML, a bad URL.</exception>
+    /// <summary>Loads the configuration file and applies the environment variables and the DCS URL to it.</summary>
+    /// <param name="optionPath">The value of the <c>-c</c> option, or null.</param>
+    /// <param name="environment">The environment variables of the process.</param>
+    /// <param name="dcsUrl">The value of the <c>-d</c> option or of <c>DCS_URL</c>, or null.</param>
+    /// <exception cref="ConfigurationException">
+    /// The specified file cannot be read, or the YAML, a setting or the URL is invalid.
+    /// </exception>
     public static CtlConfiguration Load(
         string? optionPath,
         IReadOnlyDictionary<string, string> environment,
@@ -71,7 +79,7 @@ public sealed class CtlConfiguration
         return new CtlConfiguration(root, path, [.. variables.Select(bad => bad.Error.Message)]);
     }
 
-    /// <summary>Where files are looked for when none is named, in this order.</summary>
+    /// <summary>Returns the paths that are searched, in order, if no file is specified.</summary>
     public static ImmutableArray<string> DefaultPaths(IReadOnlyDictionary<string, string> environment)
     {
         var home = environment.GetValueOrDefault("HOME") is { Length: > 0 } given ? given : "/root";
@@ -96,8 +104,7 @@ public sealed class CtlConfiguration
             return UnixFile.MayRead(named)
                 ? named
                 : throw new ConfigurationException(
-                    $"Provided config file {named} not existing or no read rights. Check the -c/--config-file "
-                        + "parameter"
+                    $"Provided config file {named} not existing or no read rights. Check the -c/--config-file parameter"
                 );
         }
 

@@ -6,11 +6,11 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Ctl;
 
-/// <summary><c>-d/--dcs-url</c>: <c>[scheme://][host][:port][/namespace]</c>.</summary>
-/// <param name="Scheme">Name of the section that it stands for.</param>
-/// <param name="Host">IPv6 without brackets.</param>
-/// <param name="Port">The scheme's usual one when not given.</param>
-/// <param name="Namespace">Null when not given.</param>
+/// <summary>The value of the <c>-d/--dcs-url</c> option: <c>[scheme://][host][:port][/namespace]</c>.</summary>
+/// <param name="Scheme">The name of the DCS section that the URL replaces.</param>
+/// <param name="Host">The host; an IPv6 address has no brackets.</param>
+/// <param name="Port">The port; defaults to the standard port of the scheme.</param>
+/// <param name="Namespace">The DCS namespace; null if the URL has none.</param>
 public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namespace)
 {
     private static readonly (string Scheme, int Port)[] Schemes =
@@ -22,7 +22,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         ("consul", 8500),
     ];
 
-    /// <summary>What the section of the same name may hold that still makes sense with another address.</summary>
+    /// <summary>The credentials and TLS settings, which still apply when the URL replaces the address.</summary>
     private static readonly string[] Kept =
     [
         "protocol",
@@ -33,7 +33,10 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         .. SecretFiles.Forms("password"),
     ];
 
-    /// <exception cref="ConfigurationException">Not a URL of this form.</exception>
+    /// <summary>
+    /// Parses a DCS URL. Without a scheme, the port determines the DCS, and the default is <c>etcd</c>.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The text is not a valid DCS URL.</exception>
     public static DcsUrl Parse(string text)
     {
         var mark = text.IndexOf("://", StringComparison.Ordinal);
@@ -57,7 +60,8 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     }
 
     /// <summary>
-    /// Replaces every store section; of the one with the same name, credentials and TLS settings stay.
+    /// Replaces all DCS sections of the configuration with one for this URL. If a section for the same scheme exists,
+    /// its credentials and TLS settings are preserved.
     /// </summary>
     public void ApplyTo(JsonObject root)
     {
@@ -70,7 +74,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             }
         }
 
-        // The password and the certificates stay, so the connection must not fall back to plain text.
+        // The password and the certificates are preserved, so the connection must not fall back to plaintext.
         if (UsesTls(root[Scheme] as JsonObject))
         {
             section["protocol"] ??= Uri.UriSchemeHttps;
@@ -108,7 +112,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             return (text.Trim('[', ']'), null);
         }
 
-        // "host:" leaves the port out, as "host" does.
+        // "host:" means the default port, like "host".
         var port = text[(colon + 1)..];
         if (port.Length == 0)
         {

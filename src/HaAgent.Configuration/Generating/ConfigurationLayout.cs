@@ -4,7 +4,10 @@ using HaAgent.Configuration.Yaml;
 
 namespace HaAgent.Configuration.Generating;
 
-/// <summary>A configuration as a file that people read: sections in their usual order, with an empty line before each.</summary>
+/// <summary>
+/// Formats a generated configuration as YAML, with the sections in their conventional order and a blank line before
+/// each.
+/// </summary>
 public static class ConfigurationLayout
 {
     private static readonly string[] Order =
@@ -31,7 +34,7 @@ public static class ConfigurationLayout
 
     private static readonly string[] FirstInDcs = ["loop_wait", "retry_timeout", "ttl"];
 
-    /// <returns>YAML without a line break at its end.</returns>
+    /// <summary>Returns the YAML text, without a trailing newline.</summary>
     public static string Render(JsonObject root)
     {
         var text = new StringBuilder();
@@ -45,7 +48,7 @@ public static class ConfigurationLayout
             if (name == "bootstrap")
             {
                 text.Append(
-                    "# The section bootstrap is read once, when the cluster is founded. Later changes go through: haagentctl edit-config\n"
+                    "# The bootstrap section is used only to initialize the cluster. To change the settings later, run: haagentctl edit-config\n"
                 );
             }
 

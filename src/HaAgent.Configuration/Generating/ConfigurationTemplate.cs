@@ -1,16 +1,23 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Rules;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Generating;
 
-/// <summary>What every generated configuration begins with: a node that knows its host, and placeholders for the rest.</summary>
+/// <summary>
+/// Builds the initial content of a generated configuration: this host's name and address, default settings, and
+/// placeholders for the values that the operator must supply.
+/// </summary>
 public static class ConfigurationTemplate
 {
-    /// <param name="parameters">Of PostgreSQL, for a new cluster.</param>
-    /// <param name="environment">Its <c>PATRONI_</c> and <c>HAAGENT_</c> variables are written into the result.</param>
-    /// <exception cref="ConfigurationException">A variable is invalid.</exception>
+    /// <summary>Creates the template.</summary>
+    /// <param name="parameters">The PostgreSQL parameters for <c>bootstrap.dcs</c>.</param>
+    /// <param name="environment">
+    /// The environment. Its <c>PATRONI_</c> and <c>HAAGENT_</c> variables are written into the result.
+    /// </param>
+    /// <exception cref="ConfigurationException">An environment variable is invalid.</exception>
     public static JsonObject Create(
         string hostName,
         JsonObject parameters,
@@ -63,7 +70,7 @@ public static class ConfigurationTemplate
             },
         };
         ApplyEnvironment(root, environment);
-        if (!Rules.DcsSections.Known.Any(name => root[name] is not null))
+        if (!DcsSections.Known.Any(name => root[name] is not null))
         {
             root["etcd3"] = new JsonObject { ["hosts"] = Placeholder.Text };
         }
@@ -71,12 +78,16 @@ public static class ConfigurationTemplate
         return root;
     }
 
-    /// <summary>What a sample has beyond that: users and rules for a cluster that is still to be founded.</summary>
-    /// <param name="searchPath"><c>$PATH</c>.</param>
+    /// <summary>
+    /// Adds the settings that a sample configuration needs to bootstrap a new cluster: <c>bin_dir</c>, a rewind user
+    /// and <c>pg_hba</c> rules.
+    /// </summary>
+    /// <param name="root">A configuration returned by <see cref="Create"/>.</param>
+    /// <param name="searchPath">The value of <c>$PATH</c>.</param>
     public static void AddSample(JsonObject root, string searchPath)
     {
         ArgumentNullException.ThrowIfNull(root);
-        var postgresql = root["postgresql"]!.AsObject(); // Create has made it
+        var postgresql = root["postgresql"]!.AsObject();
         var authentication = postgresql["authentication"]!.AsObject();
         if (!Truthy.Is(postgresql["bin_dir"]))
         {
@@ -96,7 +107,11 @@ public static class ConfigurationTemplate
     private static void ApplyEnvironment(JsonObject root, IReadOnlyDictionary<string, string> environment)
     {
         var overlay = EnvironmentOverlay.Read(environment);
-        Rules.LocalRules.ThrowFirst(overlay.Errors.Select(bad => bad.Error));
+        if (overlay.Errors is [var first, ..])
+        {
+            throw first.Error;
+        }
+
         SettingTree.RefuseNul(overlay.Patch);
         MergePatch.Apply(root, overlay.Patch);
         foreach (var user in root["postgresql"]!["authentication"]!.AsObject().Select(pair => pair.Value!.AsObject()))
@@ -109,7 +124,10 @@ public static class ConfigurationTemplate
         }
     }
 
-    /// <summary>Where Debian and Red Hat put the server's programs, which are not in <c>$PATH</c> there: the newest version.</summary>
+    /// <summary>
+    /// Returns the directory of the newest PostgreSQL version in the Debian or Red Hat package locations. Returns an
+    /// empty string if the executables are in <c>$PATH</c> or were not found.
+    /// </summary>
     private static string ServerPrograms(string searchPath)
     {
         if (
@@ -121,9 +139,9 @@ public static class ConfigurationTemplate
             return "";
         }
 
-        return new[] { ("/usr/lib/postgresql", "*"), ("/usr", "pgsql-*") }
-            .Where(place => Directory.Exists(place.Item1))
-            .SelectMany(place => Directory.EnumerateDirectories(place.Item1, place.Item2))
+        return new (string Parent, string Pattern)[] { ("/usr/lib/postgresql", "*"), ("/usr", "pgsql-*") }
+            .Where(place => Directory.Exists(place.Parent))
+            .SelectMany(place => Directory.EnumerateDirectories(place.Parent, place.Pattern))
             .Select(folder => Path.Combine(folder, "bin"))
             .Where(folder => File.Exists(Path.Combine(folder, "postgres")))
             .MaxBy(folder => ValueParsers.Integer(new string([.. folder.Where(char.IsAsciiDigit)])))

@@ -4,17 +4,23 @@ using System.Net.Sockets;
 
 namespace HaAgent.Configuration.Generating;
 
-/// <summary>The address at which other machines most likely reach this one.</summary>
+/// <summary>Finds the address at which other hosts are most likely to reach this one.</summary>
 internal static class HostAddress
 {
-    /// <returns>IPv4 where there is one, IPv6 in brackets; <see cref="Placeholder.Text"/> when this host has only itself to talk to.</returns>
+    /// <summary>
+    /// Returns an IPv4 address if there is one, otherwise an IPv6 address in brackets. Returns
+    /// <see cref="Placeholder.Text"/> if the host has only loopback and link-local addresses.
+    /// </summary>
     public static string Find(string hostName)
     {
-        // Debian gives the host's own name a loopback address, at which nobody else reaches it.
+        // Debian maps the host name to a loopback address, so fall back to the network interfaces.
         var address = Best(OfName(hostName)) ?? Best(OfInterfaces());
-        return address is null ? Placeholder.Text
-            : address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]"
-            : address.ToString();
+        return address switch
+        {
+            null => Placeholder.Text,
+            { AddressFamily: AddressFamily.InterNetworkV6 } => $"[{address}]",
+            _ => address.ToString(),
+        };
     }
 
     private static IPAddress? Best(IEnumerable<IPAddress> addresses) =>
@@ -33,7 +39,7 @@ internal static class HostAddress
         }
         catch (SocketException)
         {
-            return []; // the name is not in DNS
+            return []; // The name cannot be resolved.
         }
     }
 

@@ -6,21 +6,25 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Generating;
 
-/// <summary>What stands in a generated file where the operator must write something: <c>#FIXME</c>.</summary>
+/// <summary>
+/// The <c>#FIXME</c> marker, which a generated configuration contains wherever the operator must supply a value.
+/// </summary>
 public static class Placeholder
 {
     public const string Text = "#FIXME";
 
-    /// <summary>The paths that still hold it, alone or with a port behind it.</summary>
+    /// <summary>Returns the paths of the settings whose value is the placeholder, with or without a port.</summary>
     public static ImmutableArray<string> PathsIn(JsonObject root) => [.. Search(root, "")];
 
-    /// <summary>As a password it would be one that everybody knows.</summary>
+    /// <summary>
+    /// Returns an error for each remaining placeholder. Otherwise it could be used as a publicly known password.
+    /// </summary>
     public static IEnumerable<ConfigurationException> Refusals(JsonObject root) =>
         PathsIn(root)
             .Select(path => new ConfigurationException(
                 path,
                 Text,
-                "this is the placeholder of a generated file. Write the real value there."
+                "is a placeholder from a generated file. Replace it with the real value."
             ));
 
     private static IEnumerable<string> Search(JsonNode? node, string path) =>

@@ -6,10 +6,12 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
 
-/// <summary>Reads a YAML file, or a directory of them merged in byte order of their names.</summary>
+/// <summary>
+/// Reads a YAML configuration file, or merges the YAML files of a directory in the byte order of their names.
+/// </summary>
 internal static class ConfigurationFiles
 {
-    /// <summary>Larger files are no configuration; reading stops before memory does.</summary>
+    /// <summary>Prevents a wrong path to a huge file from exhausting memory.</summary>
     private const long LargestFile = 16 * 1024 * 1024;
 
     private static readonly UTF8Encoding Strict = new(
@@ -64,7 +66,7 @@ internal static class ConfigurationFiles
         catch (DecoderFallbackException)
         {
             throw new ConfigurationException(
-                $"invalid config file {file}: it is not UTF-8 text. Save it in that " + "encoding."
+                $"invalid config file {file}: it is not UTF-8 text. Save it in that encoding."
             );
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
@@ -75,7 +77,10 @@ internal static class ConfigurationFiles
         return Parse(text, file);
     }
 
-    /// <exception cref="ConfigurationException">Malformed, or not a map.</exception>
+    /// <summary>
+    /// Parses the text of a configuration. <paramref name="name"/> identifies the source in error messages.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The YAML is malformed, or its root is not a map.</exception>
     public static JsonObject Parse(string text, string name) =>
         Yaml11.Parse(text, name, SecurityKeys.CheckRepeatedSection) as JsonObject
         ?? throw new ConfigurationException($"invalid config file {name}");
@@ -91,7 +96,7 @@ internal static class ConfigurationFiles
             if (bytes.Length > LargestFile)
             {
                 throw new ConfigurationException(
-                    $"invalid config file {file}: it is larger than 16 MB. Give the " + "path of a YAML file."
+                    $"invalid config file {file}: it is larger than 16 MB. Specify the path of a YAML file."
                 );
             }
         }
@@ -100,7 +105,7 @@ internal static class ConfigurationFiles
     }
 
     private static ConfigurationException Unreadable(string path, Exception why) =>
-        new($"invalid config file {path}: {why.Message} Give this process's user the right to read it.");
+        new($"invalid config file {path}: {why.Message} Make it readable by the user that runs this command.");
 
     private sealed class Utf8Order : IComparer<string>
     {

@@ -3,7 +3,7 @@ using HaAgent.Configuration.Options;
 
 namespace HaAgent.Configuration.Local;
 
-/// <summary>What <c>postgresql.authentication.&lt;user&gt;</c> may hold.</summary>
+/// <summary>The users in <c>postgresql.authentication</c>, and the keys that each user's section may contain.</summary>
 internal static class Credentials
 {
     public static readonly string[] Users = ["superuser", "replication", "rewind"];
@@ -24,7 +24,9 @@ internal static class Credentials
         "sslnegotiation",
     ];
 
-    /// <summary>Drops every other key, except misspelled security settings, which are refused later.</summary>
+    /// <summary>
+    /// Removes unknown keys. Misspelled security settings are kept, so that validation can reject them.
+    /// </summary>
     public static void Filter(JsonObject authentication)
     {
         foreach (var user in authentication.Select(pair => pair.Value).OfType<JsonObject>())

@@ -5,18 +5,20 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
 
-/// <summary>A variable that cannot be used.</summary>
-/// <param name="Section">The top-level section, or the user, that it is for; in lower case.</param>
+/// <summary>An invalid environment variable.</summary>
+/// <param name="Section">
+/// The top-level section or the PostgreSQL user that the variable belongs to, in lower case.
+/// </param>
 internal sealed record VariableError(string Section, ConfigurationException Error);
 
-/// <summary>
-/// What the environment says: a patch to lay over the files, and the names that only the agent may see.
-/// </summary>
-/// <param name="Patch">Sections and keys as in the YAML file.</param>
-/// <param name="Inline">The text of <c>PATRONI_CONFIGURATION</c>; null when it is not set.</param>
-/// <param name="InlineName">The variable that held it.</param>
-/// <param name="Recognised">Names to keep from child processes.</param>
-/// <param name="Errors">Variables that are not in the patch, because their value or their name is invalid.</param>
+/// <summary>The settings from the <c>PATRONI_</c> and <c>HAAGENT_</c> environment variables.</summary>
+/// <param name="Patch">The settings, structured like the YAML file. They override the file.</param>
+/// <param name="Inline">
+/// The text of <c>PATRONI_CONFIGURATION</c> or <c>HAAGENT_CONFIGURATION</c>; null if neither is set.
+/// </param>
+/// <param name="InlineName">The name of the variable that contains <paramref name="Inline"/>.</param>
+/// <param name="Recognised">The names of the recognized variables, which child processes must not inherit.</param>
+/// <param name="Errors">The variables that were left out because their name or value is invalid.</param>
 internal sealed record EnvironmentOverlay(
     JsonObject Patch,
     string? Inline,
@@ -29,7 +31,8 @@ internal sealed record EnvironmentOverlay(
     private const string PeerPrefix = "PATRONI_";
 
     /// <summary>
-    /// <c>HAAGENT_X</c> wins over <c>PATRONI_X</c>; empty values count as not set, except in the generic group.
+    /// Reads the variables. <c>HAAGENT_X</c> takes precedence over <c>PATRONI_X</c>. An empty variable counts as unset,
+    /// except for those in <see cref="EnvironmentNames.Generic"/>.
     /// </summary>
     public static EnvironmentOverlay Read(IReadOnlyDictionary<string, string> environment)
     {
@@ -39,7 +42,7 @@ internal sealed record EnvironmentOverlay(
         string? inline = null;
         var inlineName = PeerPrefix + EnvironmentNames.WholeConfiguration;
 
-        // Weakest first: what comes later overwrites.
+        // Variables with a higher precedence come later and overwrite earlier ones.
         foreach (var variable in InOrderOfStrength(environment))
         {
             var handled = true;
@@ -67,10 +70,13 @@ internal sealed record EnvironmentOverlay(
             }
         }
 
-        return new(patch, inline, inlineName, recognised.ToImmutable(), [.. errors]);
+        return new EnvironmentOverlay(patch, inline, inlineName, recognised.ToImmutable(), [.. errors]);
     }
 
-    /// <summary>The errors that count: without a file, inline YAML replaces all other variables.</summary>
+    /// <summary>
+    /// Returns the errors that matter. There are none if inline YAML is used instead of a file, because all other
+    /// variables are then ignored.
+    /// </summary>
     public ImmutableArray<VariableError> ErrorsInEffect(bool hasFile) => hasFile || Inline is null ? Errors : [];
 
     private static IEnumerable<Variable> InOrderOfStrength(IReadOnlyDictionary<string, string> environment)
@@ -134,7 +140,7 @@ internal sealed record EnvironmentOverlay(
             return true;
         }
 
-        // Empty is stored here: it can take away what the file says.
+        // An empty value is stored, so that it can clear a setting in the file.
         var value =
             variable.Value.Length == 0
                 ? JsonValue.Create("")
@@ -174,7 +180,11 @@ internal sealed record EnvironmentOverlay(
             // The runtime has replaced invalid UTF-8 with U+FFFD.
             if (variable.Value.Contains('\ufffd', StringComparison.Ordinal))
             {
-                throw new ConfigurationException(variable.FullName, null, "is not UTF-8 text. Use that encoding.");
+                throw new ConfigurationException(
+                    variable.FullName,
+                    value: null,
+                    "is not UTF-8 text. Use that encoding."
+                );
             }
 
             return Convert(variable, type)
@@ -186,7 +196,7 @@ internal sealed record EnvironmentOverlay(
         }
         catch (ConfigurationException error)
         {
-            errors.Add(new(section, error));
+            errors.Add(new VariableError(section, error));
             return null;
         }
     }
@@ -201,7 +211,7 @@ internal sealed record EnvironmentOverlay(
             _ => "a list, such as \"a, b\"",
         };
 
-    /// <returns>Null if the value is not of this type.</returns>
+    /// <summary>Converts the value of a variable. Returns null if the value does not have this type.</summary>
     /// <exception cref="ConfigurationException">A list or a map is malformed YAML.</exception>
     private static JsonNode? Convert(Variable variable, VariableType type) =>
         type switch

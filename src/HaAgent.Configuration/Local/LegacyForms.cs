@@ -3,10 +3,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
 
-/// <summary>Old spellings that configurations still use, rewritten into today's form.</summary>
+/// <summary>Rewrites the configuration formats of old Patroni versions into the current format.</summary>
 internal static class LegacyForms
 {
-    // Scalars, and maps in which empty means something else than absent.
+    /// <summary>The top-level keys that are not sections. Any other empty value becomes an empty section.</summary>
     private static readonly string[] NotSections =
     [
         "name",
@@ -19,7 +19,9 @@ internal static class LegacyForms
         "retry_timeout",
     ];
 
-    /// <summary>Old user sections and the user of today that each becomes; later ones win.</summary>
+    /// <summary>
+    /// Maps the old user sections to users in <c>postgresql.authentication</c>. Later entries take precedence.
+    /// </summary>
     private static readonly (string Old, string User)[] UserSections =
     [
         ("replication", "replication"),
@@ -73,7 +75,9 @@ internal static class LegacyForms
         }
     }
 
-    /// <summary>Users as sections of their own; a <c>pg_rewind</c> user is also the superuser.</summary>
+    /// <summary>
+    /// Moves the old user sections below <c>authentication</c>. A <c>pg_rewind</c> user becomes the superuser.
+    /// </summary>
     private static void Authentication(JsonObject postgresql)
     {
         var authentication = new JsonObject();
@@ -90,7 +94,7 @@ internal static class LegacyForms
             return;
         }
 
-        // Only this oldest form couples the users with the use of pg_rewind.
+        // Only in this old format does a pg_rewind section also enable pg_rewind.
         if (postgresql.ContainsKey("pg_rewind"))
         {
             postgresql["use_pg_rewind"] = true;

@@ -8,7 +8,7 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Local;
 
 /// <summary>
-/// The local configuration: YAML files with the environment laid over them. Read once, never changed.
+/// The agent's local configuration: the YAML files, overridden by environment variables. An instance is immutable.
 /// </summary>
 public sealed class LocalConfiguration
 {
@@ -30,7 +30,7 @@ public sealed class LocalConfiguration
         Warnings = warnings;
     }
 
-    /// <summary>The whole tree. Shared: read it, never change it.</summary>
+    /// <summary>The whole configuration. The object is shared and must not be modified.</summary>
     public JsonObject Root { get; }
 
     /// <summary>Like <see cref="Root"/>, but with the names of password files in place of their contents.</summary>
@@ -39,21 +39,23 @@ public sealed class LocalConfiguration
     private bool HasFile { get; init; }
 
     /// <summary>
-    /// Environment variables that were understood: to be removed from the environment of every child process.
+    /// The names of the recognized environment variables, which must be removed from the environment of child
+    /// processes.
     /// </summary>
     public ImmutableArray<string> RecognisedVariables { get; }
 
-    /// <summary>What was ignored, and why: for the log, once it is there.</summary>
+    /// <summary>Warnings from loading, to be logged once logging has been configured.</summary>
     public ImmutableArray<string> Warnings { get; }
 
-    /// <summary>The member's name; nobody when it is not set (see <see cref="Rules.StartupCheck"/>).</summary>
+    /// <summary>The member name; empty if it is not set.</summary>
     public NodeName Name => new(Text("name") ?? "");
 
-    /// <summary>The cluster's name; empty when it is not set.</summary>
+    /// <summary>The cluster name; empty if it is not set.</summary>
     public string Scope => Text("scope") ?? "";
 
     /// <summary>
-    /// First part of every key: <c>/service</c>, with one leading slash and none at the end; empty for the root.
+    /// The DCS namespace with a leading slash and no trailing slash, such as <c>/service</c>. The root namespace is an
+    /// empty string.
     /// </summary>
     public string Namespace
     {
@@ -64,33 +66,29 @@ public sealed class LocalConfiguration
         }
     }
 
-    /// <summary>Most peers asked and background tasks run at once; 5 or more.</summary>
-    public int ThreadPoolSize => (int)Math.Clamp(ValueParsers.Integer(Root["thread_pool_size"]) ?? 5, 5, 1024);
-
-    /// <summary>For <see cref="HaSettingsReader"/>.</summary>
+    /// <summary>
+    /// Returns the sections that <see cref="HaSettingsReader"/> merges with the dynamic configuration.
+    /// </summary>
     public LocalSettings ToLocalSettings() =>
         new(Section("postgresql"), Section("tags"), Root["bootstrap"] is JsonObject, Section("haagent"));
 
-    /// <summary>A section; null when absent or not a map.</summary>
+    /// <summary>Returns a top-level section, or null if it is missing or not a map.</summary>
     public JsonObject? Section(string name) => Root[name] as JsonObject;
 
-    /// <summary>A scalar at a dotted path, e.g. <c>postgresql.data_dir</c>, as text; null when absent.</summary>
+    /// <summary>
+    /// Returns the scalar at a dotted path, such as <c>postgresql.data_dir</c>, as text; null if it is missing.
+    /// </summary>
     public string? Text(string path) => ValueParsers.Text(Node(path));
 
-    public JsonNode? Node(string path)
-    {
-        JsonNode? node = Root;
-        foreach (var key in path.Split('.'))
-        {
-            node = (node as JsonObject)?[key];
-        }
+    /// <summary>Returns the value at a dotted path; null if it is missing.</summary>
+    public JsonNode? Node(string path) => SettingTree.At(Root, path);
 
-        return node;
-    }
-
-    /// <param name="path">A file or a directory; null, or one that does not exist: the environment alone.</param>
-    /// <param name="environment">As at start; see <see cref="ProcessEnvironment.Capture"/>.</param>
-    /// <exception cref="ConfigurationException">Nothing usable; the text is the operator's.</exception>
+    /// <summary>Loads the configuration and reads its password files.</summary>
+    /// <param name="path">A file or a directory. If it is null or does not exist, only the environment is used.</param>
+    /// <param name="environment">The environment at startup; see <see cref="ProcessEnvironment.Capture"/>.</param>
+    /// <exception cref="ConfigurationException">
+    /// The configuration is empty or invalid. The message is meant for the operator.
+    /// </exception>
     public static LocalConfiguration Load(string? path, IReadOnlyDictionary<string, string> environment)
     {
         var overlay = EnvironmentOverlay.Read(environment);
@@ -103,7 +101,7 @@ public sealed class LocalConfiguration
 
         if (path is not null && !pathExists)
         {
-            warnings.Add($"'{path}' does not exist; the configuration comes from the environment alone.");
+            warnings.Add($"'{path}' does not exist; using only the environment variables.");
         }
 
         var root = Layered(pathExists ? path : null, overlay);
@@ -113,9 +111,8 @@ public sealed class LocalConfiguration
         {
             throw new ConfigurationException(
                 path is null
-                    ? "Config is empty. Give the path of a YAML file, or set PATRONI_ or HAAGENT_ variables."
-                    : $"Config is empty. '{path}' does not hold any setting or does not exist: give the path of a YAML "
-                        + "file."
+                    ? "Config is empty. Specify the path of a YAML file, or set PATRONI_ or HAAGENT_ variables."
+                    : $"Config is empty. '{path}' does not exist or contains no settings. Specify the path of a YAML file."
             );
         }
 
@@ -137,12 +134,16 @@ public sealed class LocalConfiguration
         };
     }
 
-    /// <summary>Reads the files and the password files again, with the environment as captured at start.</summary>
-    /// <returns>Null when nothing has changed, by textual form.</returns>
-    /// <exception cref="ConfigurationException">Malformed: log it and keep the old one.</exception>
+    /// <summary>
+    /// Reads the configuration files and the password files again, with the environment from startup.
+    /// </summary>
+    /// <returns>The new configuration, or null if no value has changed when compared as text.</returns>
+    /// <exception cref="ConfigurationException">
+    /// The new configuration is invalid. The caller should keep the old one.
+    /// </exception>
     public LocalConfiguration? Reload()
     {
-        // The environment alone may be a valid configuration, but one without the file's security settings.
+        // The environment alone could be a valid configuration, but it would lack the file's security settings.
         if (HasFile && !ConfigurationFiles.Exists(_path!))
         {
             throw new ConfigurationException($"'{_path}' no longer exists, or this user cannot access it. Restore it.");
@@ -152,7 +153,10 @@ public sealed class LocalConfiguration
         return TextualForm.SameLeaves(fresh.Root, Root) ? null : fresh;
     }
 
-    /// <summary>Files with the environment over them, or inline YAML alone, or the environment alone.</summary>
+    /// <summary>
+    /// Returns the files with the environment variables applied. Without a file, returns the inline YAML if there is
+    /// any, and otherwise the environment variables.
+    /// </summary>
     internal static JsonObject Layered(string? existingPath, EnvironmentOverlay overlay)
     {
         if (existingPath is not null)
@@ -172,7 +176,10 @@ public sealed class LocalConfiguration
         return inline;
     }
 
-    /// <summary>Inline YAML replaces all other variables. That must not turn off TLS or verification.</summary>
+    /// <summary>
+    /// Rejects TLS variables that the inline YAML lacks. Inline YAML replaces all other variables, which must not
+    /// silently disable TLS or certificate verification.
+    /// </summary>
     private static void RefuseHiddenTls(EnvironmentOverlay overlay, JsonObject inline)
     {
         string[] settings =
@@ -189,7 +196,7 @@ public sealed class LocalConfiguration
         {
             throw new ConfigurationException(
                 lost,
-                null,
+                value: null,
                 $"its environment variable has no effect while {overlay.InlineName} is set. Move the setting there."
             );
         }

@@ -3,10 +3,14 @@ using System.Collections.Frozen;
 
 namespace HaAgent.Configuration.Local;
 
-/// <summary>The environment as it was at start, and what of it children may see.</summary>
+/// <summary>
+/// Captures the environment of the process, and identifies the variables that scripts must not inherit.
+/// </summary>
 public static class ProcessEnvironment
 {
-    /// <summary>Taken once, before anything is removed; a reload uses the same values.</summary>
+    /// <summary>
+    /// Returns a copy of the environment. Call this once, before any variable is removed; a reload uses the same copy.
+    /// </summary>
     public static IReadOnlyDictionary<string, string> Capture() =>
         Environment
             .GetEnvironmentVariables()

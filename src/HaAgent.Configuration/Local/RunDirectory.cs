@@ -3,8 +3,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Local;
 
 /// <summary>
-/// Where the agent keeps what must survive its restart but not the host's: the deadline word, the lock, the server's
-/// output.
+/// Selects the directory for files that must survive a restart of the agent but not a reboot: the lease guard's
+/// deadline record, the lock file, and PostgreSQL's output.
 /// </summary>
 public static class RunDirectory
 {
@@ -13,12 +13,13 @@ public static class RunDirectory
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     /// <summary>
-    /// The setting <c>haagent.run_dir</c> (also <c>HAAGENT_RUN_DIR</c>), else <c>$RUNTIME_DIRECTORY</c> of systemd,
-    /// else
-    /// <c>/run/haagent</c> where writable, else <c>$XDG_RUNTIME_DIR/haagent</c>, else <c>/tmp/haagent-&lt;uid&gt;</c>.
+    /// Returns the first of: <c>haagent.run_dir</c> (or <c>HAAGENT_RUN_DIR</c>), systemd's <c>$RUNTIME_DIRECTORY</c>,
+    /// <c>/run/haagent</c> if it is writable, <c>$XDG_RUNTIME_DIR/haagent</c>, and <c>/tmp/haagent-UID</c>.
     /// </summary>
-    /// <returns>A directory that exists and that this user may write to.</returns>
-    /// <exception cref="ConfigurationException">The one that was asked for cannot be used, or none can.</exception>
+    /// <returns>A directory that exists and is writable by this user.</returns>
+    /// <exception cref="ConfigurationException">
+    /// The configured directory is unusable, or no directory is usable.
+    /// </exception>
     public static string Choose(LocalConfiguration configuration, IReadOnlyDictionary<string, string> environment)
     {
         if (configuration.Text("haagent.run_dir") is { Length: > 0 } asked)
@@ -26,7 +27,7 @@ public static class RunDirectory
             return Usable(asked) ? asked : throw Unusable("haagent.run_dir", asked);
         }
 
-        // systemd may name several directories; the first is ours.
+        // systemd may list several directories. The agent uses the first.
         if (environment.GetValueOrDefault("RUNTIME_DIRECTORY")?.Split(':')[0] is { Length: > 0 } given)
         {
             return Usable(given) ? given : throw Unusable("RUNTIME_DIRECTORY", given);
@@ -48,7 +49,10 @@ public static class RunDirectory
         return InTemporary(FormattableString.Invariant($"/tmp/haagent-{UnixFile.EffectiveUser}"));
     }
 
-    /// <summary>Anybody may create names in /tmp, so what is there already must be proven to be ours.</summary>
+    /// <summary>
+    /// Creates a directory in <c>/tmp</c>, or verifies that the existing one is private to this user. Any user could
+    /// have created it.
+    /// </summary>
     internal static string InTemporary(string path)
     {
         _ = Usable(path);
@@ -57,12 +61,11 @@ public static class RunDirectory
             : throw new ConfigurationException(
                 "haagent.run_dir",
                 path,
-                "it is not a directory of this user's with mode 0700. Remove it, or set haagent.run_dir to a "
-                    + "directory of your own."
+                "is not a directory that this user owns with mode 0700. Remove it, or set haagent.run_dir to another directory."
             );
     }
 
-    /// <summary>Creates it when missing, for this user alone.</summary>
+    /// <summary>Creates the directory with mode 0700 if it is missing, and returns whether it is writable.</summary>
     private static bool Usable(string path)
     {
         try
@@ -84,7 +87,6 @@ public static class RunDirectory
         new(
             setting,
             path,
-            "it is not a directory that this user may write to. Create it and give it to the user, or "
-                + "name another one."
+            "is not a directory that this user can write to. Create it with this user as its owner, or specify another directory."
         );
 }

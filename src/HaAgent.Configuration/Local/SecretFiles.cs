@@ -5,8 +5,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Local;
 
 /// <summary>
-/// Passwords that are kept outside the configuration. In place of a secret <c>KEY</c>, <c>KEY_file</c> names a file
-/// and <c>KEY_credential</c> a systemd credential.
+/// Reads passwords that are kept outside the configuration. Instead of a secret <c>KEY</c>, the configuration can
+/// specify a file in <c>KEY_file</c> or a systemd credential in <c>KEY_credential</c>.
 /// </summary>
 /// <remarks>See docs/security.md and systemd.exec(5), "Credentials".</remarks>
 public static class SecretFiles
@@ -15,14 +15,21 @@ public static class SecretFiles
     private const string CredentialSuffix = "_credential";
     private const string CredentialsVariable = "CREDENTIALS_DIRECTORY";
 
-    /// <summary>The credentials of the packaged unit, for commands that an operator runs beside the service.</summary>
+    /// <summary>
+    /// The credentials directory of the packaged systemd unit. Commands that run outside the unit fall back to it.
+    /// </summary>
     private const string ServiceCredentials = "/run/credentials/haagent.service";
 
     private const int MaxBytes = 4096;
 
-    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(
+        encoderShouldEmitUTF8Identifier: false,
+        throwOnInvalidBytes: true
+    );
 
-    /// <summary>The three keys by which a secret can be given.</summary>
+    /// <summary>
+    /// Returns the three keys that can specify a secret: <c>KEY</c>, <c>KEY_file</c> and <c>KEY_credential</c>.
+    /// </summary>
     internal static string[] Forms(string key) => [key, key + FileSuffix, key + CredentialSuffix];
 
     /// <summary>Returns a copy of the configuration in which the given secrets are ordinary settings.</summary>
@@ -83,7 +90,7 @@ public static class SecretFiles
         {
             throw new ConfigurationException(
                 $"{sectionPath}.{given[1]}",
-                null,
+                value: null,
                 $"{given[0]} is set too, in the file or in the environment. Remove one of them."
             );
         }
@@ -123,8 +130,7 @@ public static class SecretFiles
             : throw new ConfigurationException(
                 setting,
                 name,
-                $"{path} does not exist, or this user cannot access it. Add LoadCredential={name} to the unit. "
-                    + $"Outside of systemd, set {CredentialsVariable} to a directory that has this file."
+                $"{path} does not exist, or this user cannot access it. Add LoadCredential={name} to the unit. Outside of systemd, set {CredentialsVariable} to a directory that has this file."
             );
     }
 
@@ -147,7 +153,7 @@ public static class SecretFiles
         }
 
         return secret.AsSpan().ContainsAny('\r', '\n', '\0')
-            ? throw new ConfigurationException(setting, path, "the file must hold one line: the password.")
+            ? throw new ConfigurationException(setting, path, "the file must contain one line: the password.")
             : secret;
     }
 
@@ -160,7 +166,11 @@ public static class SecretFiles
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             return length <= MaxBytes
                 ? StrictUtf8.GetString(bytes, 0, length)
-                : throw new ConfigurationException(setting, path, "the file is over 4 kB. It must hold a password.");
+                : throw new ConfigurationException(
+                    setting,
+                    path,
+                    "the file is over 4 kB. It must contain only a password."
+                );
         }
         catch (DecoderFallbackException)
         {

@@ -35,11 +35,13 @@ internal static class SettingTree
         "callbacks.",
     ];
 
-    /// <returns>Null if the setting is absent, or if something on the way to it is not a map.</returns>
+    /// <summary>Returns the value at a dotted path; null if it is missing or one of its parents is not a map.</summary>
     public static JsonNode? At(JsonObject root, string path) =>
         path.Split('.').Aggregate((JsonNode?)root, (node, key) => (node as JsonObject)?[key]);
 
-    /// <summary>A value for an error message: its text, or only its type if it could contain a secret.</summary>
+    /// <summary>
+    /// Formats a value for an error message. If the value could contain a secret, only its type is shown.
+    /// </summary>
     public static string Show(string path, JsonNode node)
     {
         var text = TextualForm.Of(node);
@@ -60,8 +62,10 @@ internal static class SettingTree
             _ => "(a boolean)",
         };
 
-    /// <summary>Refuses NUL characters: no path, command line, variable or PostgreSQL setting can hold one.</summary>
-    /// <exception cref="ConfigurationException">A key or a value contains one.</exception>
+    /// <summary>
+    /// Rejects NUL characters, which no path, command line, environment variable or PostgreSQL setting can contain.
+    /// </summary>
+    /// <exception cref="ConfigurationException">A key or a value contains a NUL character.</exception>
     public static void RefuseNul(JsonNode? node, string path = "")
     {
         const string Remedy = "contains a NUL character. Remove it. In double quotes, YAML reads \\0 as NUL.";

@@ -2,8 +2,11 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Configuration.Local;
 
-/// <summary>What the platform's file API does not tell: kind and owner of a file, and what we may do with it.</summary>
-/// <remarks>statx(2), whose record is laid out the same on every architecture.</remarks>
+/// <summary>
+/// Checks the type and the owner of a file, and this user's access to it. The .NET file API does not expose this
+/// information.
+/// </summary>
+/// <remarks>Uses statx(2), whose structure has the same layout on every architecture.</remarks>
 internal static partial class UnixFile
 {
     private const int CurrentDirectory = -100;
@@ -14,6 +17,8 @@ internal static partial class UnixFile
     private const int Writable = 2;
     private const int Searchable = 1;
     private const int Executable = 1;
+    private const int FileTypeMask = 0xF000;
+    private const int PermissionMask = 0xFFF;
 
     private enum Kind
     {
@@ -26,26 +31,29 @@ internal static partial class UnixFile
     public static uint EffectiveUser => GetEffectiveUserId();
 
     /// <summary>
-    /// A file to read as a whole: no pipe, socket or device, from which reading could last for ever. Links are
-    /// followed.
+    /// Returns whether the path is a regular file, not a pipe, socket or device, where a read could block forever.
+    /// Follows symbolic links.
     /// </summary>
     public static bool IsRegular(string path) => Stat(path, followLinks: true) is { Kind: Kind.Regular };
 
     /// <summary>
-    /// A real directory (not a link to one) that belongs to this user and that nobody else may enter.
+    /// Returns whether the path is a directory that this user owns and that no other user can access. Does not follow
+    /// symbolic links.
     /// </summary>
     public static bool IsPrivateDirectory(string path) =>
         Stat(path, followLinks: false) is { Kind: Kind.Directory } found
         && found.Owner == EffectiveUser
         && (found.Mode & GroupAndOthers) == 0;
 
-    /// <summary>Every user of this machine may read it. Links are followed.</summary>
+    /// <summary>Returns whether every user can read the file. Follows symbolic links.</summary>
     public static bool IsReadableByAll(string path) =>
         Stat(path, followLinks: true) is { } found && (found.Mode & Readable) != 0;
 
     public static bool MayCreateIn(string directory) => Access(directory, Writable | Searchable) == 0;
 
-    /// <summary>A program or script that this user may run. Links are followed.</summary>
+    /// <summary>
+    /// Returns whether the path is a regular file that this user can execute. Follows symbolic links.
+    /// </summary>
     public static bool IsExecutable(string path) => IsRegular(path) && Access(path, Executable) == 0;
 
     public static bool MayRead(string path) => Access(path, Readable) == 0;
@@ -53,7 +61,7 @@ internal static partial class UnixFile
     private static (Kind Kind, uint Owner, int Mode)? Stat(string path, bool followLinks)
     {
         var error = StatX(CurrentDirectory, path, followLinks ? 0 : DoNotFollowLinks, BasicFields, out var found);
-        return error == 0 ? ((Kind)(found.Mode & 0xF000), found.Owner, found.Mode & 0xFFF) : null;
+        return error == 0 ? ((Kind)(found.Mode & FileTypeMask), found.Owner, found.Mode & PermissionMask) : null;
     }
 
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]

@@ -21,16 +21,18 @@ internal static class VariableSpelling
 
     private static readonly string[] EtcdGroups = ["ETCD_", "ETCD3_"];
 
-    /// <summary>The variables, without prefix, of the sections that have security settings.</summary>
+    /// <summary>The known variables, without their prefix, of the sections that have security settings.</summary>
     private static readonly string[] Known =
     [
         .. EnvironmentNames.Fixed.Keys.Where(name => GroupOf(name) is not null).Order(StringComparer.Ordinal),
         .. EtcdGroups.SelectMany(group => EtcdSuffixes.Select(suffix => group + suffix)),
     ];
 
+    /// <summary>
+    /// Returns an error if an unrecognized variable appears to be a misspelled security setting; otherwise null.
+    /// </summary>
     /// <param name="prefix"><c>PATRONI_</c> or <c>HAAGENT_</c>.</param>
-    /// <param name="name">The rest of the name of a variable that is not recognized.</param>
-    /// <returns>An error if it was meant as a security setting; otherwise null.</returns>
+    /// <param name="name">The name of the variable without the prefix.</param>
     public static VariableError? Check(string prefix, string name)
     {
         var meant = KeySpelling.Correct(name, Known);
@@ -41,7 +43,7 @@ internal static class VariableSpelling
         }
 
         var advice = meant is null ? "Remove it, or correct its name." : $"Did you mean {prefix}{meant}?";
-        var error = new ConfigurationException(prefix + name, null, $"is not a known variable. {advice}");
+        var error = new ConfigurationException(prefix + name, value: null, $"is not a known variable. {advice}");
         return new(group.TrimEnd('_').ToLowerInvariant(), error);
     }
 

@@ -6,11 +6,15 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>The syntax of one entry of <c>restapi.allowlist</c>.</summary>
+/// <summary>Parses one entry of <c>restapi.allowlist</c>.</summary>
 public static partial class AllowlistEntry
 {
-    /// <summary>An address, or a network with a prefix length or an IPv4 netmask. Host bits are cleared.</summary>
-    /// <returns>Null for anything else.</returns>
+    private const int MaxHostNameLength = 253;
+
+    /// <summary>
+    /// Parses an IP address, or a network with a prefix length or an IPv4 netmask. Host bits are cleared.
+    /// </summary>
+    /// <returns>The network, or null if the entry is neither an address nor a network.</returns>
     public static IPNetwork? Network(string entry)
     {
         var parts = entry.Split('/');
@@ -34,9 +38,12 @@ public static partial class AllowlistEntry
         return new IPNetwork(new IPAddress(bytes), length);
     }
 
-    /// <summary>A well-formed host name. A mistyped IPv4 address, such as <c>10.0.0.l</c>, is not one.</summary>
+    /// <summary>
+    /// Returns whether the entry is a valid host name. A mistyped IPv4 address, such as <c>10.0.0.l</c>, is not
+    /// accepted.
+    /// </summary>
     public static bool IsHostName(string entry) =>
-        entry.Length <= 253 && HostName().IsMatch(entry) && !MistypedAddress().IsMatch(entry);
+        entry.Length <= MaxHostNameLength && HostName().IsMatch(entry) && !MistypedAddress().IsMatch(entry);
 
     private static IPAddress? Address(string text)
     {

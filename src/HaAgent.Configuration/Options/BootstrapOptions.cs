@@ -5,36 +5,38 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Options;
 
 /// <summary>
-/// The <c>bootstrap</c> section as far as it concerns the cluster; <c>initdb</c> and the like belong to the server's
-/// side.
+/// The cluster-wide part of the <c>bootstrap</c> section. HaAgent.Postgres reads the rest, such as <c>initdb</c>.
 /// </summary>
-/// <param name="Present">The section is there: this node may create a cluster.</param>
-/// <param name="Dcs">The first dynamic configuration of a new cluster; a copy without invalid settings.</param>
+/// <param name="Present">Whether the section exists, which allows this node to bootstrap a cluster.</param>
+/// <param name="Dcs">The initial dynamic configuration of a new cluster, with invalid settings removed.</param>
 public sealed record BootstrapOptions(bool Present, JsonObject Dcs)
 {
     private const string DcsPath = "bootstrap.dcs";
 
-    /// <summary>The invalid settings in <c>bootstrap.dcs</c>. No cluster may be created with them.</summary>
+    /// <summary>
+    /// The invalid settings in <c>bootstrap.dcs</c>. A cluster must not be bootstrapped if there are any.
+    /// </summary>
     public ImmutableArray<ConfigurationException> Errors { get; private init; } = [];
 
-    /// <summary>Messages about values below their minimum, with which Patroni creates a cluster too.</summary>
+    /// <summary>Warnings about values below their minimum. As in Patroni, these do not prevent a bootstrap.</summary>
     public ImmutableArray<string> Warnings { get; private init; } = [];
 
     public static BootstrapOptions Read(JsonObject root)
     {
         if (root["bootstrap"] is not JsonObject section)
         {
-            return new(false, []);
+            return new BootstrapOptions(Present: false, Dcs: []);
         }
 
         if (section["dcs"] is not (null or JsonObject))
         {
-            return new(true, []) { Errors = [new(DcsPath, null, "must be a mapping (name: value).")] };
+            var error = new ConfigurationException(DcsPath, value: null, "must be a mapping (name: value).");
+            return new BootstrapOptions(Present: true, Dcs: []) { Errors = [error] };
         }
 
         var dcs = CheckedConfig.Of(section["dcs"] as JsonObject ?? []);
         var byTolerance = dcs.Invalid.ToLookup(s => s.IsBelowMinimum, s => s.ToException(DcsPath + "."));
-        return new(true, dcs.Document)
+        return new BootstrapOptions(Present: true, dcs.Document)
         {
             Errors = [.. byTolerance[false]],
             Warnings = [.. byTolerance[true].Select(low => low.Message + " It is not used as written.")],

@@ -3,25 +3,34 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>Where <see cref="CommandSettings"/> may come from. Read from the local configuration only.</summary>
+/// <summary>
+/// Controls who may change the settings that run commands (<see cref="CommandSettings"/>). The policy is read only from
+/// the local configuration.
+/// </summary>
 public sealed record CommandPolicy
 {
-    /// <summary>Only the refusal of an unprotected API names this key. <c>haagentctl</c> relies on that.</summary>
+    /// <summary>
+    /// The name of the setting for <see cref="AllowsUnauthenticated"/>. <c>haagentctl</c> recognizes the REST API's
+    /// rejection by this name, so no other error response may contain it.
+    /// </summary>
     public const string AllowUnauthenticatedKey = "allow_unauthenticated_commands";
 
     internal const string FromDcsKey = "commands_from_dcs";
 
     /// <summary>
-    /// <c>haagent.allow_unauthenticated_commands</c>: an unprotected REST API accepts them from other hosts.
+    /// Whether a REST API without access control accepts command settings from other hosts
+    /// (<c>haagent.allow_unauthenticated_commands</c>).
     /// </summary>
     public bool AllowsUnauthenticated { get; private init; }
 
-    /// <summary><c>haagent.commands_from_dcs</c>: the dynamic configuration may hold them.</summary>
+    /// <summary>
+    /// Whether the dynamic configuration may contain command settings (<c>haagent.commands_from_dcs</c>).
+    /// </summary>
     public bool AllowsFromDcs { get; private init; } = true;
 
     private JsonObject? Bootstrap { get; init; }
 
-    /// <param name="root">The local configuration.</param>
+    /// <summary>Reads the policy from the local configuration.</summary>
     /// <exception cref="ConfigurationException">One of the two settings is not a boolean.</exception>
     public static CommandPolicy Read(JsonObject root)
     {
@@ -34,10 +43,10 @@ public sealed record CommandPolicy
         };
     }
 
-    /// <summary>The settings of a dynamic configuration that this node must not apply.</summary>
+    /// <summary>Returns the settings in a dynamic configuration that this node must not apply.</summary>
     /// <remarks>
-    /// A value that equals the one in the local <c>bootstrap.dcs</c> is as trusted as the local file. The source of a
-    /// standby cluster is always applied, because the cluster would promote itself without one.
+    /// A value that equals the one in the local <c>bootstrap.dcs</c> is as trusted as the local file. The source
+    /// address of a standby cluster is always applied, because the cluster would promote itself without it.
     /// </remarks>
     public IEnumerable<CommandSetting> ForbiddenIn(JsonObject document) =>
         AllowsFromDcs

@@ -3,17 +3,19 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>How the command line and the agent talk to the REST API of members: the <c>ctl</c> section.</summary>
+/// <summary>
+/// The <c>ctl</c> section, which configures the REST API requests that <c>haagentctl</c> and the agent send to members.
+/// </summary>
 public sealed record CtlOptions
 {
-    /// <summary><c>ctl.authentication</c>, else <c>restapi.authentication</c>.</summary>
+    /// <summary><c>ctl.authentication</c>, or else <c>restapi.authentication</c>; null if neither is set.</summary>
     public BasicCredentials? Authentication { get; init; }
     public bool Insecure { get; init; }
 
-    /// <summary><c>ctl.cacert</c>, else <c>restapi.cafile</c>; null: the system's trust.</summary>
+    /// <summary><c>ctl.cacert</c>, or else <c>restapi.cafile</c>; null to use the system's trust store.</summary>
     public string? CaCertificateFile { get; init; }
 
-    /// <summary>Which of the two settings names it, for messages.</summary>
+    /// <summary>The name of the setting that <see cref="CaCertificateFile"/> came from, for error messages.</summary>
     public string CaSetting { get; init; } = "ctl.cacert";
 
     public string? CertificateFile { get; init; }
@@ -21,13 +23,14 @@ public sealed record CtlOptions
     public string? KeyFilePassword { get; init; }
 
     /// <summary>
-    /// The members are expected to use TLS: this node's own API does, or there is no own API and a CA or a client
-    /// certificate is configured.
+    /// Whether the members are expected to use TLS. True if this node's REST API uses TLS, or if it has no REST API and
+    /// a CA or a client certificate is configured.
     /// </summary>
     public bool ExpectsTls { get; init; }
 
+    /// <summary>Reads the options.</summary>
     /// <param name="root">The whole configuration.</param>
-    /// <param name="insecure">The command-line option <c>-k</c>.</param>
+    /// <param name="insecure">Whether the <c>-k</c> option was given.</param>
     /// <exception cref="ConfigurationException">The credentials or the client certificate are incomplete.</exception>
     public static CtlOptions Read(JsonObject root, bool insecure = false) =>
         ReadTls(root, insecure) with
@@ -62,16 +65,22 @@ public sealed record CtlOptions
         };
     }
 
-    /// <summary>The credentials of <c>ctl</c>, else those of <c>restapi</c>; null if there are none.</summary>
+    /// <summary>
+    /// Reads the credentials from <c>ctl</c>, or else from <c>restapi</c>. Returns null if there are none.
+    /// </summary>
     /// <exception cref="ConfigurationException">A user name or a password is missing.</exception>
     public static BasicCredentials? ReadCredentials(JsonObject root) =>
         ReadOwnCredentials(root["ctl"] as JsonObject ?? []) ?? BasicCredentials.Read(root["restapi"] as JsonObject);
 
-    /// <summary>The API asks for a password only for methods that change something.</summary>
+    /// <summary>
+    /// Returns whether the REST API requires authentication for this method. Read-only methods do not.
+    /// </summary>
     public static bool NeedsCredentials(HttpMethod method) =>
         method != HttpMethod.Get && method != HttpMethod.Head && method != HttpMethod.Options;
 
-    /// <summary>False for an <c>http://</c> URL in a cluster with TLS, unless <see cref="Insecure"/> is set.</summary>
+    /// <summary>
+    /// Returns false for an <c>http://</c> URL in a cluster that uses TLS, unless <see cref="Insecure"/> is set.
+    /// </summary>
     public bool MaySendCredentialsTo(Uri url) => url.Scheme == Uri.UriSchemeHttps || !ExpectsTls || Insecure;
 
     public override string ToString() => $"CtlOptions {{ Authentication = {Authentication}, Insecure = {Insecure} }}";
@@ -84,15 +93,15 @@ public sealed record CtlOptions
         {
             throw new ConfigurationException(
                 $"ctl.authentication.{(Truthy.Is(username) ? "password" : "username")}",
-                null,
-                "is not set. Give both username and password, or remove the section."
+                value: null,
+                "is not set. Set both username and password, or remove the section."
             );
         }
 
         var credentials = BasicCredentials.Read(section);
         if (credentials is null && Given(section["auth"]) is not null)
         {
-            throw new ConfigurationException("ctl.auth", null, "must be USERNAME:PASSWORD.");
+            throw new ConfigurationException("ctl.auth", value: null, "must be USERNAME:PASSWORD.");
         }
 
         return credentials;

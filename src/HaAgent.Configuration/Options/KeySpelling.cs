@@ -3,10 +3,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>Recognizes unknown keys that were meant as a security setting.</summary>
+/// <summary>Detects unknown keys that are probably misspelled security settings.</summary>
 /// <remarks>
-/// Patroni ignores unknown keys, and real files have some, so they cannot all be refused. But ignoring
-/// <c>cacrt</c> or <c>ssl_mode</c> would silently turn off verification.
+/// Unknown keys cannot all be rejected, because Patroni ignores them and existing files contain some. But ignoring
+/// <c>cacrt</c> or <c>ssl_mode</c> would silently disable certificate verification.
 /// </remarks>
 internal static class KeySpelling
 {
@@ -26,24 +26,27 @@ internal static class KeySpelling
         "scheme",
     ];
 
-    /// <summary>Patroni or libpq know these, and ignoring them weakens nothing.</summary>
+    /// <summary>
+    /// libpq options that look like security settings, but can be ignored without weakening security.
+    /// </summary>
     private static readonly string[] Harmless = ["sslcompression", "sslsni"];
 
-    /// <summary>The known key that <paramref name="key"/> is a misspelling of; null if there is none.</summary>
+    /// <summary>Returns the known key of which <paramref name="key"/> is a misspelling, or null.</summary>
     public static string? Correct(string key, IEnumerable<string> known)
     {
         var given = Normalize(NameIn(key));
         return known.Where(name => IsNear(given, Normalize(name))).MinBy(name => Distance(given, Normalize(name)));
     }
 
-    /// <summary>Whether ignoring this key of a section with security settings could weaken security.</summary>
+    /// <summary>Returns whether ignoring this key could weaken security.</summary>
     public static bool IsSuspicious(string key, JsonNode? value, string[] known)
     {
         var hasValue = Truthy.Is(value) || NameIn(key) != key;
         return hasValue && !known.Contains(key) && (Correct(key, known) is not null || SoundsLikeSecurity(key));
     }
 
-    /// <param name="moreWords">Lower-case words that indicate a security setting in this section only.</param>
+    /// <summary>Returns whether the key contains a security-related term.</summary>
+    /// <param name="moreWords">Additional lower-case terms for this section.</param>
     public static bool SoundsLikeSecurity(string key, params string[] moreWords)
     {
         var name = Normalize(NameIn(key));
@@ -51,7 +54,7 @@ internal static class KeySpelling
             && SecurityWords.Concat(moreWords).Any(word => name.Contains(word, StringComparison.Ordinal));
     }
 
-    /// <summary>The key without a value that has become part of it, as in <c>{password:secret}</c>.</summary>
+    /// <summary>Removes a value that YAML has parsed as part of the key, as in <c>{password:secret}</c>.</summary>
     public static string NameIn(string key) => key.Split([':', '='], 2)[0];
 
     private static string Normalize(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant();

@@ -6,7 +6,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Options;
 
 /// <summary>
-/// <c>log.format</c>: a printf-style text, or for JSON a list of attributes, each maybe with a key of its own.
+/// Reads <c>log.format</c>: a printf-style string or, for JSON logs, a list of attributes, each with an optional output
+/// key.
 /// </summary>
 internal static class LogFormats
 {
@@ -26,9 +27,7 @@ internal static class LogFormats
                 return (LogOptions.DefaultFormat, [.. list.Select(Attribute)]);
             default:
                 notices.Add(
-                    $"log.format = '{TextualForm.Of(node)}': expected a text, or for log.type json a list of "
-                        + "attribute names "
-                        + "and {attribute: key} maps; the default is used."
+                    $"log.format = '{TextualForm.Of(node)}': expected a string or, if log.type is json, a list of attribute names and {{attribute: key}} maps; the default is used."
                 );
                 return (LogOptions.DefaultFormat, []);
         }
@@ -45,6 +44,6 @@ internal static class LogFormats
 
     private static LogAttribute Attribute(JsonNode? item) =>
         item is JsonObject map
-            ? new(map.First().Key, map.First().Value!.GetValue<string>())
-            : new(item!.GetValue<string>(), item.GetValue<string>());
+            ? new LogAttribute(map.First().Key, map.First().Value!.GetValue<string>())
+            : new LogAttribute(item!.GetValue<string>(), item.GetValue<string>());
 }

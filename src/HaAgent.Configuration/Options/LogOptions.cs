@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>One attribute of a log record and the key under which JSON output has it.</summary>
+/// <summary>An attribute of a log record, and its key in JSON output.</summary>
 public sealed record LogAttribute(string Name, string OutputKey);
 
 /// <summary>The <c>log</c> section.</summary>
@@ -13,45 +13,55 @@ public sealed record LogOptions
 {
     public const string DefaultFormat = "%(asctime)s %(levelname)s: %(message)s";
 
+    private const int DefaultMaxQueueSize = 1000;
+    private const long DefaultFileSize = 25_000_000;
+    private const int DefaultFileCount = 4;
+    private const int MaxFileMode = 0b111_111_111;
+
     public bool IsJson { get; init; }
     public LogLevel Level { get; init; } = LogLevel.Information;
 
-    /// <summary>Stack traces only where <see cref="Level"/> is Debug; otherwise they come with every error.</summary>
+    /// <summary>
+    /// Whether stack traces are logged only if <see cref="Level"/> is Debug. If false, every error includes its stack
+    /// trace.
+    /// </summary>
     public bool TracebackAtDebugOnly { get; init; }
 
-    /// <summary>printf-style with record attributes; for plain output.</summary>
+    /// <summary>
+    /// The printf-style format of plain output, with Python logging attributes such as <c>%(message)s</c>.
+    /// </summary>
     public string Format { get; init; } = DefaultFormat;
 
-    /// <summary>For JSON output; empty: <see cref="Format"/>'s attributes.</summary>
+    /// <summary>The attributes of JSON output. If empty, the attributes in <see cref="Format"/> are used.</summary>
     public ImmutableArray<LogAttribute> Attributes { get; init; } = [];
 
-    /// <summary>strftime; null: <c>YYYY-MM-DD HH:MM:SS,mmm</c>.</summary>
+    /// <summary>A strftime format; null for <c>YYYY-MM-DD HH:MM:SS,mmm</c>.</summary>
     public string? DateFormat { get; init; }
 
-    /// <summary>Added to each record of JSON output.</summary>
+    /// <summary>Fields that are added to each record of JSON output.</summary>
     public JsonObject StaticFields { get; init; } = [];
 
-    /// <summary>Records waiting to be written; more are dropped and counted.</summary>
-    public int MaxQueueSize { get; init; } = 1000;
+    /// <summary>The maximum number of records waiting to be written. Further records are dropped and counted.</summary>
+    public int MaxQueueSize { get; init; } = DefaultMaxQueueSize;
 
-    /// <summary>Null: standard error.</summary>
+    /// <summary>The directory of the log file; null to log to standard error.</summary>
     public string? Directory { get; init; }
 
-    /// <summary>Bytes after which the file is rotated; 0: never.</summary>
-    public long FileSize { get; init; } = 25_000_000;
+    /// <summary>The size in bytes at which the file is rotated; 0 disables rotation.</summary>
+    public long FileSize { get; init; } = DefaultFileSize;
 
-    /// <summary>Rotated files kept; 0: no rotation.</summary>
-    public int FileCount { get; init; } = 4;
+    /// <summary>The number of rotated files to keep; 0 disables rotation.</summary>
+    public int FileCount { get; init; } = DefaultFileCount;
 
-    /// <summary>Permissions of the log file; null: what the umask leaves of 0666.</summary>
+    /// <summary>The permissions of the log file; null for 0666 minus the umask.</summary>
     public UnixFileMode? Mode { get; init; }
 
-    /// <summary>Levels of single components, by Patroni's module names or our categories.</summary>
+    /// <summary>The levels of individual loggers, by Patroni module name or HaAgent category.</summary>
     public ImmutableDictionary<string, LogLevel> Loggers { get; init; } = ImmutableDictionary<string, LogLevel>.Empty;
 
     public bool DeduplicateHeartbeats { get; init; }
 
-    /// <summary>Values that were not understood and what is used instead.</summary>
+    /// <summary>Warnings about invalid values, each with the value that is used instead.</summary>
     public ImmutableArray<string> Notices { get; init; } = [];
 
     public static LogOptions Read(JsonObject root)
@@ -75,11 +85,14 @@ public sealed record LogOptions
             Attributes = attributes,
             DateFormat = ValueParsers.Text(section["dateformat"]) is { Length: > 0 } dateFormat ? dateFormat : null,
             StaticFields = section["static_fields"]?.DeepClone() as JsonObject ?? [],
-            MaxQueueSize = (int)Math.Clamp(ValueParsers.Integer(section["max_queue_size"]) ?? 1000, 1, 1_000_000),
+            MaxQueueSize = (int)
+                Math.Clamp(ValueParsers.Integer(section["max_queue_size"]) ?? DefaultMaxQueueSize, 1, 1_000_000),
             Directory = ValueParsers.Text(section["dir"]) is { Length: > 0 } directory ? directory : null,
-            FileSize = Math.Max(ValueParsers.Integer(section["file_size"]) ?? 25_000_000, 0),
-            FileCount = (int)Math.Clamp(ValueParsers.Integer(section["file_num"]) ?? 4, 0, 10_000),
-            Mode = ValueParsers.Integer(section["mode"]) is { } mode and >= 0 and <= 511 ? (UnixFileMode)mode : null,
+            FileSize = Math.Max(ValueParsers.Integer(section["file_size"]) ?? DefaultFileSize, 0),
+            FileCount = (int)Math.Clamp(ValueParsers.Integer(section["file_num"]) ?? DefaultFileCount, 0, 10_000),
+            Mode = ValueParsers.Integer(section["mode"]) is { } mode and >= 0 and <= MaxFileMode
+                ? (UnixFileMode)mode
+                : null,
             Loggers = Levels(section["loggers"] as JsonObject, notices),
             DeduplicateHeartbeats = ValueParsers.Bool(section["deduplicate_heartbeat_logs"]) ?? false,
             Notices = notices.ToImmutable(),

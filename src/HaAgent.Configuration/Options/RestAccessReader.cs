@@ -7,12 +7,15 @@ namespace HaAgent.Configuration.Options;
 
 /// <summary>Reads the settings that restrict access to the REST API.</summary>
 /// <remarks>
-/// A key that is present must be understood. An empty value is a mistake too, because a template with an unset
-/// variable produces one. Every method throws <see cref="ConfigurationException"/> otherwise, without any password.
+/// Every method throws <see cref="ConfigurationException"/> if a key is present but invalid. An empty value is invalid
+/// too, because a template with an unset variable produces one. Error messages never contain a password.
 /// </remarks>
 internal static class RestAccessReader
 {
-    /// <summary><c>authentication</c>, or else the old form <c>auth: user:password</c>; null: neither.</summary>
+    /// <summary>
+    /// Reads <c>authentication</c>, or else the legacy form <c>auth: user:password</c>. Returns null if neither is
+    /// present.
+    /// </summary>
     public static BasicCredentials? Credentials(JsonObject restapi)
     {
         var old = BasicCredentials.ReadOldForm(restapi);
@@ -20,8 +23,8 @@ internal static class RestAccessReader
         {
             throw new ConfigurationException(
                 "restapi.auth",
-                null,
-                "expected a text of the form username:password, with both parts."
+                value: null,
+                "expected a string of the form username:password, with both parts."
             );
         }
 
@@ -34,7 +37,7 @@ internal static class RestAccessReader
         {
             throw new ConfigurationException(
                 "restapi.authentication",
-                null,
+                value: null,
                 "expected a map with the keys username and password."
             );
         }
@@ -42,7 +45,7 @@ internal static class RestAccessReader
         return new BasicCredentials(Credential(section, "username"), Credential(section, "password"));
     }
 
-    /// <summary>A list, or a text with commas. Empty only if the key is absent.</summary>
+    /// <summary>Reads a list or a comma-separated string. The result is empty only if the key is absent.</summary>
     public static ImmutableArray<string> Allowlist(JsonObject restapi)
     {
         if (!restapi.TryGetPropertyValue("allowlist", out var node))
@@ -75,7 +78,7 @@ internal static class RestAccessReader
         return entries;
     }
 
-    /// <returns>Null if the key is absent.</returns>
+    /// <summary>Reads a boolean. Returns null if the key is absent.</summary>
     public static bool? Switch(JsonObject section, string sectionName, string key)
     {
         if (!section.TryGetPropertyValue(key, out var node))
@@ -101,8 +104,8 @@ internal static class RestAccessReader
         {
             throw new ConfigurationException(
                 $"restapi.authentication.{key}",
-                null,
-                "expected a text. Put the value in quotes."
+                value: null,
+                "expected a string. Put the value in quotes."
             );
         }
 
@@ -110,8 +113,8 @@ internal static class RestAccessReader
         {
             throw new ConfigurationException(
                 $"restapi.authentication.{key}",
-                null,
-                "is not set. Give both username and password, or remove the section."
+                value: null,
+                "is not set. Set both username and password, or remove the section."
             );
         }
 

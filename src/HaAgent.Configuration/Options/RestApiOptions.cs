@@ -4,7 +4,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>What the <c>Server</c> header tells.</summary>
+/// <summary>How much version information the <c>Server</c> response header reveals.</summary>
 public enum ServerTokens
 {
     Original,
@@ -15,43 +15,46 @@ public enum ServerTokens
 /// <summary>The <c>restapi</c> section.</summary>
 public sealed record RestApiOptions
 {
-    /// <summary>Empty or <c>*</c>: all interfaces. IPv6 without brackets.</summary>
+    /// <summary>The listen address. Empty or <c>*</c> means all interfaces. An IPv6 address has no brackets.</summary>
     public required string ListenHost { get; init; }
     public required int ListenPort { get; init; }
 
-    /// <summary><c>host:port</c> as peers reach it; the listen address when not set.</summary>
+    /// <summary>The <c>host:port</c> at which other members reach the API. Defaults to the listen address.</summary>
     public required string ConnectAddress { get; init; }
 
-    /// <summary>Null: plain HTTP.</summary>
+    /// <summary>The TLS settings; null for plain HTTP.</summary>
     public RestTlsOptions? Tls { get; init; }
 
-    /// <summary>Published in the member's record.</summary>
+    /// <summary>The URL that is published in the member key.</summary>
     public string ApiUrl => MemberUrl.WithBrackets($"{(Tls is null ? "http" : "https")}://{ConnectAddress}/patroni")!;
 
-    /// <summary>Asked for on unsafe requests; null: nobody is asked.</summary>
+    /// <summary>The credentials required for requests that change something; null if none are required.</summary>
     public BasicCredentials? Authentication { get; init; }
 
-    /// <summary>Networks, addresses and host names as configured, unresolved; empty: no restriction.</summary>
+    /// <summary>The allowed networks, addresses and host names, as configured. Empty means no restriction.</summary>
     public ImmutableArray<string> Allowlist { get; init; } = [];
     public bool AllowlistIncludeMembers { get; init; }
     public CommandPolicy Commands { get; init; } = new();
     public ImmutableArray<KeyValuePair<string, string>> HttpExtraHeaders { get; init; } = [];
 
-    /// <summary>Under TLS: <see cref="HttpExtraHeaders"/> with those of <c>https_extra_headers</c> over them.</summary>
+    /// <summary>
+    /// The headers for TLS connections: <see cref="HttpExtraHeaders"/>, overridden by <c>https_extra_headers</c>.
+    /// </summary>
     public ImmutableArray<KeyValuePair<string, string>> HttpsExtraHeaders { get; init; } = [];
     public ServerTokens ServerTokens { get; init; }
 
-    /// <summary>Listen backlog, 0 to 4096. Read at start only.</summary>
+    /// <summary>The listen backlog, from 0 to 4096. A change requires a restart.</summary>
     public int RequestQueueSize { get; init; } = 5;
 
-    /// <summary>Requests handled at once, 5 or more. Read at start only.</summary>
+    /// <summary>Patroni's <c>restapi.thread_pool_size</c>, at least 5. HaAgent's REST server ignores it.</summary>
     public int ThreadPoolSize { get; init; } = 5;
 
-    /// <summary>Values that were not understood and what is used instead.</summary>
+    /// <summary>Warnings about invalid values that were ignored or replaced.</summary>
     public ImmutableArray<string> Notices { get; init; } = [];
 
+    /// <summary>Reads the section from the whole configuration.</summary>
     /// <exception cref="ConfigurationException">
-    /// <c>listen</c> is missing or malformed, or a security setting cannot be understood.
+    /// <c>listen</c> is missing or malformed, or a security setting is invalid.
     /// </exception>
     public static RestApiOptions Read(JsonObject root)
     {
@@ -59,15 +62,18 @@ public sealed record RestApiOptions
         var listen = ValueParsers.Text(section["listen"]);
         if (string.IsNullOrEmpty(listen))
         {
-            throw ConfigurationException.WithText("restapi.listen", null, "Can not find \"restapi.listen\" config");
+            throw ConfigurationException.WithText(
+                "restapi.listen",
+                value: null,
+                "Can not find \"restapi.listen\" config"
+            );
         }
 
         var (host, port) = ValueParsers.HostAndPort(listen, defaultPort: null)
             ?? throw ConfigurationException.WithText(
                 "restapi.listen",
                 listen,
-                "Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got "
-                    + $"\"{ConfigurationException.Printable(listen)}\""
+                $"Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got \"{ConfigurationException.Printable(listen)}\""
             );
         var credentials = RestAccessReader.Credentials(section);
         SecurityKeys.Check(root);
@@ -89,8 +95,8 @@ public sealed record RestApiOptions
             HttpsExtraHeaders = Over(headers, Headers(section, "https_extra_headers", notices)),
             Tls = RestTlsOptions.Read(section),
             ServerTokens = Tokens(section["server_tokens"], notices),
-            RequestQueueSize = Within(section["request_queue_size"], 5, 0, 4096),
-            ThreadPoolSize = Within(section["thread_pool_size"], 5, 5, 1024),
+            RequestQueueSize = Within(section["request_queue_size"], otherwise: 5, smallest: 0, largest: 4096),
+            ThreadPoolSize = Within(section["thread_pool_size"], otherwise: 5, smallest: 5, largest: 1024),
             Notices = notices.ToImmutable(),
         };
     }
@@ -122,11 +128,11 @@ public sealed record RestApiOptions
                 && text.All(c => c is '\t' or (>= ' ' and <= '~'));
             if (usable)
             {
-                headers.Add(new(name, text));
+                headers.Add(KeyValuePair.Create(name, text));
             }
             else
             {
-                notices.Add($"restapi.{setting}.{name}: not a header that HTTP can carry; it is left out.");
+                notices.Add($"restapi.{setting}.{name}: is not a valid HTTP header and is ignored.");
             }
         }
 
@@ -146,8 +152,7 @@ public sealed record RestApiOptions
                 return ServerTokens.ProductOnly;
             default:
                 notices.Add(
-                    $"restapi.server_tokens = '{text}': expected Minimal, ProductOnly or Original; Original "
-                        + "is used."
+                    $"restapi.server_tokens = '{text}': expected Minimal, ProductOnly or Original; Original is used."
                 );
                 return ServerTokens.Original;
         }

@@ -3,26 +3,30 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>What the REST API asks of its clients.</summary>
+/// <summary>Whether the REST API requires client certificates (<c>restapi.verify_client</c>).</summary>
 public enum ClientVerification
 {
-    /// <summary>Nothing.</summary>
+    /// <summary>No certificate is requested.</summary>
     None,
 
-    /// <summary>A certificate for requests that change something; who shows one must show a valid one.</summary>
+    /// <summary>
+    /// Requests that change something need a certificate. Any certificate that is presented must be valid.
+    /// </summary>
     Optional,
 
-    /// <summary>A valid certificate, or there is no connection.</summary>
+    /// <summary>Every connection needs a valid certificate.</summary>
     Required,
 }
 
-/// <summary>The TLS settings of the <c>restapi</c> section. Whether they can be used shows when their files are read.</summary>
+/// <summary>
+/// The TLS settings of the <c>restapi</c> section. The files are validated later, when they are read.
+/// </summary>
 /// <param name="CertificateFile">
-/// PEM: the certificate, then its intermediates; the key too when <paramref name="KeyFile"/> is null. Null: there is none, yet clients are to
-/// show theirs, which plain HTTP would never ask for.
+/// A PEM file with the certificate and its intermediates, and also the key if <paramref name="KeyFile"/> is null. Null
+/// if <c>verify_client</c> is set without a certificate, which is an error that is reported when the files are read.
 /// </param>
-/// <param name="AuthorityFile">PEM: who signs the clients' certificates; null: nobody does.</param>
-/// <param name="Ciphers">A list as OpenSSL takes it; null: the platform's own choice.</param>
+/// <param name="AuthorityFile">A PEM file with the CAs that sign client certificates; null if there is none.</param>
+/// <param name="Ciphers">An OpenSSL cipher list; null for the platform's default.</param>
 public sealed record RestTlsOptions(
     string? CertificateFile,
     string? KeyFile,
@@ -32,9 +36,11 @@ public sealed record RestTlsOptions(
     ClientVerification VerifyClient
 )
 {
-    /// <param name="section">The <c>restapi</c> section.</param>
-    /// <returns>Null: plain HTTP.</returns>
-    /// <exception cref="ConfigurationException">A malformed value, or a private key without a certificate.</exception>
+    /// <summary>Reads the settings from the <c>restapi</c> section.</summary>
+    /// <returns>The settings, or null for plain HTTP.</returns>
+    /// <exception cref="ConfigurationException">
+    /// A value is malformed, or a private key is set without a certificate.
+    /// </exception>
     internal static RestTlsOptions? Read(JsonObject section)
     {
         var options = new RestTlsOptions(
@@ -55,7 +61,7 @@ public sealed record RestTlsOptions(
         {
             throw new ConfigurationException(
                 "restapi.certfile",
-                null,
+                value: null,
                 "is not set, so the API would use plain HTTP. Set it, or remove the other TLS settings."
             );
         }
@@ -63,7 +69,7 @@ public sealed record RestTlsOptions(
         return null;
     }
 
-    /// <summary>Never the password: records print themselves into logs.</summary>
+    /// <summary>Omits the key password, so that it cannot appear in a log.</summary>
     public override string ToString() => $"{CertificateFile}, verify_client {VerifyClient}";
 
     private static ClientVerification Verification(JsonObject section)
@@ -90,7 +96,7 @@ public sealed record RestTlsOptions(
     {
         if (section[key] is JsonObject or JsonArray)
         {
-            throw new ConfigurationException($"restapi.{key}", null, "expected a text.");
+            throw new ConfigurationException($"restapi.{key}", value: null, "expected a string.");
         }
 
         return ValueParsers.Text(section[key]) is { Length: > 0 } text ? text : null;

@@ -3,7 +3,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>Refuses misspelt and misplaced security settings, which would otherwise leave the API open.</summary>
+/// <summary>
+/// Rejects misspelled and misplaced security settings, which would otherwise leave the REST API unprotected.
+/// </summary>
 /// <remarks>Other unknown keys are ignored, because a newer Patroni may use the same file.</remarks>
 internal static class SecurityKeys
 {
@@ -40,7 +42,7 @@ internal static class SecurityKeys
         "command",
     ];
 
-    /// <summary>No other section has keys with these names.</summary>
+    /// <summary>Keys that are valid only in <c>restapi</c> or <c>haagent</c>.</summary>
     private static readonly string[] Restrictions =
     [
         "allowlist",
@@ -51,7 +53,8 @@ internal static class SecurityKeys
 
     private static readonly string[] Sections = ["restapi", "haagent"];
 
-    /// <exception cref="ConfigurationException">The first such key.</exception>
+    /// <summary>Checks the whole configuration.</summary>
+    /// <exception cref="ConfigurationException">A security setting is misspelled or misplaced.</exception>
     public static void Check(JsonObject root)
     {
         var restapi = root["restapi"] as JsonObject ?? [];
@@ -72,9 +75,11 @@ internal static class SecurityKeys
         }
     }
 
-    /// <summary>Refuses security variables that <c>PATRONI_CONFIGURATION</c> would silently override.</summary>
-    /// <param name="hidden">What the other variables set.</param>
-    /// <exception cref="ConfigurationException">The first security setting that only a hidden variable has.</exception>
+    /// <summary>Rejects security variables that would be ignored because <c>PATRONI_CONFIGURATION</c> is set.</summary>
+    /// <param name="hidden">The settings from the other environment variables.</param>
+    /// <exception cref="ConfigurationException">
+    /// A variable sets a security setting that the inline YAML lacks.
+    /// </exception>
     public static void CheckHiddenVariables(JsonObject hidden, JsonObject inline, string inlineName)
     {
         foreach (var section in Sections)
@@ -83,15 +88,17 @@ internal static class SecurityKeys
             {
                 throw new ConfigurationException(
                     $"{section}.{lost}",
-                    null,
+                    value: null,
                     $"its environment variable has no effect while {inlineName} is set. Move the setting there."
                 );
             }
         }
     }
 
-    /// <summary>Refuses a repeated section that drops a security setting, because YAML keeps only the last.</summary>
-    /// <exception cref="ConfigurationException">The first security setting that only the earlier one has.</exception>
+    /// <summary>
+    /// Rejects a repeated section that drops a security setting. YAML keeps only the last occurrence of a key.
+    /// </summary>
+    /// <exception cref="ConfigurationException">Only the earlier section contains a security setting.</exception>
     public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
     {
         var holdsSecurity = Sections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
@@ -99,7 +106,7 @@ internal static class SecurityKeys
         {
             throw new ConfigurationException(
                 $"{name}.{KeySpelling.NameIn(lost)}",
-                null,
+                value: null,
                 $"has no effect, because a second {name} section replaces this one. Merge the two sections."
             );
         }
@@ -127,7 +134,7 @@ internal static class SecurityKeys
         }
     }
 
-    /// <summary>A key that has lost its indentation.</summary>
+    /// <summary>Returns whether a top-level key is a security setting that has lost its indentation.</summary>
     private static bool IsMisplaced(string key, JsonObject restapi) =>
         key switch
         {
@@ -135,11 +142,16 @@ internal static class SecurityKeys
             _ => (RestKeys.Contains(key) || AgentKeys.Contains(key)) && !restapi.ContainsKey(key),
         };
 
-    /// <summary><c>restapi.allowlist: ...</c>, as the manual names it. In YAML that is one unknown key.</summary>
+    /// <summary>
+    /// Detects a dotted path used as a key, such as <c>restapi.allowlist: ...</c>. YAML treats it as one unknown key.
+    /// </summary>
     private static bool IsDottedPath(string key) =>
         key.Split('.', 2) is [var section, var setting] && Sections.Contains(section) && Resembles(setting);
 
-    /// <summary>A restriction that is in another section only, as after appending it to the file.</summary>
+    /// <summary>
+    /// Returns a restriction that appears only in an unrelated section, as happens when it is appended to the end of
+    /// the file.
+    /// </summary>
     private static string? StrayKey(string name, JsonNode? section, JsonObject root)
     {
         if (name is "tags" || Sections.Contains(name) || section is not JsonObject settings)
@@ -161,7 +173,7 @@ internal static class SecurityKeys
     private static ConfigurationException Unknown(string path) =>
         new(
             KeySpelling.NameIn(path),
-            null,
+            value: null,
             "looks like a security setting, but is unknown here. Check its spelling and indentation, or remove it."
         );
 }

@@ -3,22 +3,24 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
 
-/// <summary>What the host's watchdog device is for.</summary>
+/// <summary>Whether the agent uses the host's watchdog device.</summary>
 public enum WatchdogMode
 {
-    /// <summary>It is left alone.</summary>
+    /// <summary>The watchdog is not used.</summary>
     Off,
 
-    /// <summary>It is used where there is one.</summary>
+    /// <summary>The watchdog is used if it is available.</summary>
     Automatic,
 
-    /// <summary>A node that cannot use one must not lead.</summary>
+    /// <summary>A node that cannot use the watchdog must not become leader.</summary>
     Required,
 }
 
 /// <summary>The <c>watchdog</c> section.</summary>
-/// <param name="SafetyMargin">From the reset of the host to the end of the lease; null: half of <c>ttl</c>.</param>
-/// <param name="IsPipe">The device is a named pipe that tests read, <c>driver: testing</c>.</param>
+/// <param name="SafetyMargin">
+/// How long before the lease expires the watchdog resets the host; null for half of <c>ttl</c>.
+/// </param>
+/// <param name="IsPipe">Whether the device is a named pipe for tests (<c>driver: testing</c>).</param>
 public sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan? SafetyMargin, bool IsPipe)
 {
     private const string DefaultDevice = "/dev/watchdog";
@@ -36,7 +38,9 @@ public sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan?
         );
     }
 
-    /// <returns>Null: it is none of the known words.</returns>
+    /// <summary>
+    /// Parses <c>watchdog.mode</c>. Returns the default for a missing value, and null for an invalid one.
+    /// </summary>
     public static WatchdogMode? ModeOf(JsonNode? mode) =>
         mode is null
             ? WatchdogMode.Automatic

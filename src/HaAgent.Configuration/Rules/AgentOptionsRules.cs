@@ -1,27 +1,34 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Generating;
+using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>What a configuration asks for and this version does not do.</summary>
-/// <param name="Refusals">The agent must not start: ignoring these could cost data or open a door.</param>
-/// <param name="Notices">To be logged once: these are ignored, or done in another way.</param>
+/// <summary>The settings in a configuration that this version does not support.</summary>
+/// <param name="Refusals">
+/// Errors that prevent startup, because ignoring the setting could lose data or weaken security.
+/// </param>
+/// <param name="Notices">Warnings, to be logged once, about settings that are ignored or handled differently.</param>
 public sealed record OptionFindings(ImmutableArray<ConfigurationException> Refusals, ImmutableArray<string> Notices);
 
-/// <summary>Settings of Patroni that this version lacks, by name: none is ever ignored in silence.</summary>
-/// <remarks>Those of the store's and the server's own sections are judged where these sections are read.</remarks>
+/// <summary>
+/// Finds Patroni settings that this version does not support, so that none is ignored without a warning.
+/// </summary>
+/// <remarks>
+/// The keys inside the <c>etcd3</c> and <c>postgresql</c> sections are checked where those sections are read.
+/// </remarks>
 public static class AgentOptionsRules
 {
-    private const string OtherStore = "this version keeps its state in etcd only. Remove the section and give etcd3.";
+    private const string OtherStore = "this version supports only etcd as the DCS. Replace the section with etcd3.";
 
-    /// <summary>Sections that are refused when they hold anything.</summary>
+    /// <summary>The sections that are rejected unless they are empty.</summary>
     private static readonly (string Name, string Remedy)[] RefusedSections =
     [
-        ("citus", "this version does not run Citus clusters. Remove the section, or keep Patroni on these nodes."),
-        ("consul", "Consul is planned, but not in this version. Remove the section and give etcd3."),
+        ("citus", "this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."),
+        ("consul", "Consul is planned, but not supported in this version. Replace the section with etcd3."),
         ("exhibitor", OtherStore),
         ("kubernetes", OtherStore),
         ("raft", OtherStore),
@@ -32,8 +39,7 @@ public static class AgentOptionsRules
     [
         (
             "bootstrap.users",
-            "User creation is not be supported starting from v4.0.0. "
-                + "Please use \"bootstrap.post_bootstrap\" script to create users."
+            "User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users."
         ),
     ];
 
@@ -44,18 +50,18 @@ public static class AgentOptionsRules
         refusals.AddRange(Placeholder.Refusals(root));
         foreach (var (name, remedy) in RefusedSections.Where(section => Truthy.Is(root[section.Name])))
         {
-            refusals.Add(new ConfigurationException(name, null, remedy));
+            refusals.Add(new ConfigurationException(name, value: null, remedy));
         }
 
         notices.AddRange(
             Notices
-                .Where(setting => Truthy.Is(At(root, setting.Path)))
+                .Where(setting => Truthy.Is(SettingTree.At(root, setting.Path)))
                 .Select(setting => setting.Path + ": " + setting.Notice)
         );
         Store(root, notices);
         Watchdog(root, notices);
         Bootstrap(root, refusals, notices);
-        return new(refusals.ToImmutable(), notices.ToImmutable());
+        return new OptionFindings(refusals.ToImmutable(), notices.ToImmutable());
     }
 
     private static void Store(JsonObject root, ImmutableArray<string>.Builder notices)
@@ -65,12 +71,13 @@ public static class AgentOptionsRules
             return;
         }
 
-        notices.Add("etcd: this section is served through etcd's v3 protocol, as if it were named etcd3. Name it so.");
+        notices.Add(
+            "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. Rename it to etcd3."
+        );
         if (DcsSections.IsGiven(root, "etcd3"))
         {
             notices.Add(
-                "etcd3: the section etcd is there too and comes first by name; etcd3 is not used. Remove one "
-                    + "of them."
+                "etcd3: is ignored, because the etcd section is also present and takes precedence. Remove one of them."
             );
         }
     }
@@ -91,40 +98,25 @@ public static class AgentOptionsRules
         ImmutableArray<string>.Builder notices
     )
     {
-        if (At(root, "bootstrap.dcs") is not JsonObject dcs)
+        if (SettingTree.At(root, "bootstrap.dcs") is not JsonObject dcs)
         {
             return;
         }
 
-        foreach (
-            var found in UnsupportedSettings.In(
-                dcs,
-                OperatorCommands.Read(dcs["postgresql"] as JsonObject ?? [], null, [])
-            )
-        )
+        var commands = OperatorCommands.Read(dcs["postgresql"] as JsonObject ?? [], null, []);
+        foreach (var found in UnsupportedSettings.In(dcs, commands))
         {
             var path = "bootstrap.dcs." + found.Name;
             if (found.EndangersCommits)
             {
                 refusals.Add(
-                    new ConfigurationException(path, found.Value, "this version cannot honour it. Remove it.")
+                    new ConfigurationException(path, found.Value, "this version cannot apply this setting. Remove it.")
                 );
             }
             else
             {
-                notices.Add($"{path} = '{found.Value}': this version does not honour it.");
+                notices.Add($"{path} = '{found.Value}': this version ignores this setting.");
             }
         }
-    }
-
-    private static JsonNode? At(JsonObject root, string path)
-    {
-        JsonNode? node = root;
-        foreach (var key in path.Split('.'))
-        {
-            node = (node as JsonObject)?[key];
-        }
-
-        return node;
     }
 }

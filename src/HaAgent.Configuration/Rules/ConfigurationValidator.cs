@@ -11,15 +11,15 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Rules;
 
 /// <summary>
-/// <c>--validate-config</c>: every problem at once, one line each. It starts nothing and changes nothing.
+/// Implements <c>--validate-config</c>, which reports all problems of a configuration without changing anything.
 /// </summary>
 /// <remarks>
-/// Line: <c>&lt;path&gt; &lt;value&gt; &lt;problem&gt;</c>. Unknown keys are ignored, except misspelled security
-/// settings.
+/// Each problem is one line, in Patroni's format <c>PATH VALUE PROBLEM</c>. Unknown keys are ignored, except for
+/// misspelled security settings.
 /// </remarks>
 public static class ConfigurationValidator
 {
-    private static readonly (string Name, long Smallest, long Largest)[] ControlledRanges =
+    private static readonly (string Name, long Min, long Max)[] ControlledRanges =
     [
         ("max_connections", 1, 262143),
         ("max_locks_per_transaction", 10, 2147483647),
@@ -29,11 +29,14 @@ public static class ConfigurationValidator
         ("max_worker_processes", 0, 262143),
     ];
 
-    /// <param name="configuration">As loaded.</param>
-    /// <param name="searchPath"><c>$PATH</c>, for binaries without <c>postgresql.bin_dir</c>.</param>
-    /// <param name="ignoreListenPort">The option <c>-i</c>: ports in use are no problem.</param>
-    /// <param name="stop">Gives up.</param>
-    /// <returns>Nothing when all is well.</returns>
+    /// <summary>
+    /// Validates the configuration. This resolves host names, probes the listen ports and connects to the etcd hosts.
+    /// </summary>
+    /// <param name="searchPath">The value of <c>$PATH</c>, used if <c>postgresql.bin_dir</c> is not set.</param>
+    /// <param name="ignoreListenPort">
+    /// Whether ports that are already in use are accepted (the <c>-i</c> option).
+    /// </param>
+    /// <returns>One line for each problem; empty if the configuration is valid.</returns>
     public static async Task<ImmutableArray<string>> ValidateAsync(
         LocalConfiguration configuration,
         string searchPath,
@@ -68,7 +71,7 @@ public static class ConfigurationValidator
             validation.AddUnlessReported(error);
         }
 
-        // What else is wrong with a value that nobody has filled in is no news.
+        // A placeholder is reported once. Omit the further errors that it causes for the same setting.
         var placeholders = Placeholder.PathsIn(configuration.Root);
         return
         [
@@ -78,11 +81,14 @@ public static class ConfigurationValidator
         ];
     }
 
-    /// <summary>Whether one of these lines is about the setting of a mistake that was found elsewhere.</summary>
+    /// <summary>
+    /// Returns whether <paramref name="lines"/> already contains a problem with the same setting as
+    /// <paramref name="mistake"/>.
+    /// </summary>
     public static bool IsReported(ImmutableArray<string> lines, ConfigurationException mistake) =>
         Validation.IsReported(lines, mistake);
 
-    /// <summary>A start reads the certificates and keys, and ends when it cannot.</summary>
+    /// <summary>Reads the certificates and keys as the agent does at startup.</summary>
     private static void TlsFiles(Validation v)
     {
         try
@@ -99,7 +105,7 @@ public static class ConfigurationValidator
         }
     }
 
-    /// <summary>The option <c>-p</c>: what the files and the environment come to.</summary>
+    /// <summary>Returns the merged files and environment variables as YAML, for the <c>-p</c> option.</summary>
     public static string Print(LocalConfiguration configuration) => Yaml11Writer.Block(configuration.AsWritten);
 
     private static void Global(Validation v)
@@ -127,7 +133,7 @@ public static class ConfigurationValidator
         v.Integer("log.max_queue_size");
         v.Integer("log.file_num");
         v.Integer("log.file_size");
-        v.Integer("log.mode", 0, 511);
+        v.Integer("log.mode", smallest: 0, largest: 0b111_111_111);
         _ = v.Map("log.loggers");
         v.Bool("log.deduplicate_heartbeat_logs");
     }
@@ -140,7 +146,7 @@ public static class ConfigurationValidator
             JsonArray { Count: 0 } => "should contain at least one item",
             JsonArray list => list.All(IsLogAttribute)
                 ? null
-                : "each item should be a string or a dictionary with " + "string values",
+                : "each item should be a string or a dictionary with string values",
             { } other => other.GetValueKind() == JsonValueKind.String ? null : "Should be a string or a list",
         };
         if (problem is not null)
@@ -212,11 +218,13 @@ public static class ConfigurationValidator
         v.Bool("restapi.allowlist_include_members");
         _ = v.Map("restapi.http_extra_headers");
         _ = v.Map("restapi.https_extra_headers");
-        v.Integer("restapi.request_queue_size", 0, 4096);
+        v.Integer("restapi.request_queue_size", smallest: 0, largest: 4096);
         v.Integer("restapi.thread_pool_size", smallest: 5);
     }
 
-    /// <summary>The agent starts with a name that does not exist, but it is probably a typo.</summary>
+    /// <summary>
+    /// Reports host names that cannot be resolved. They do not prevent startup, but are probably typos.
+    /// </summary>
     private static async Task AllowlistAsync(Validation v)
     {
         foreach (var name in ValueParsers.List(v.List("restapi.allowlist")).Where(AllowlistEntry.IsHostName))
@@ -238,12 +246,12 @@ public static class ConfigurationValidator
         }
     }
 
-    /// <summary>Values of credentials are never repeated, so only their presence is judged.</summary>
+    /// <summary>Checks only that the credentials are present, so that their values are never printed.</summary>
     private static void Authentication(Validation v, string section)
     {
         if (v.At(section + ".authentication") is JsonValue or JsonArray)
         {
-            v.Add(section + ".authentication", null, "is not a dictionary");
+            v.Add(section + ".authentication", node: null, "is not a dictionary");
         }
         else if (v.Map(section + ".authentication") is not null)
         {

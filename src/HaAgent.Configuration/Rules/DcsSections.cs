@@ -4,10 +4,12 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>Which section names the configuration store.</summary>
+/// <summary>Finds the configuration section that selects the DCS.</summary>
 public static class DcsSections
 {
-    /// <summary>Every store that Patroni knows: those not in <see cref="Supported"/> are refused by name.</summary>
+    /// <summary>
+    /// The sections of all DCS types that Patroni supports. Those not in <see cref="Supported"/> are rejected.
+    /// </summary>
     public static readonly ImmutableArray<string> Known =
     [
         "consul",
@@ -21,19 +23,21 @@ public static class DcsSections
 
     public static readonly ImmutableArray<string> Supported = ["etcd", "etcd3"];
 
-    /// <summary>Keys of which at least one must be given, in the order in which they count.</summary>
+    /// <summary>The keys that specify the etcd address, in order of precedence. At least one is required.</summary>
     public static readonly ImmutableArray<string> AddressKeys = ["proxy", "url", "hosts", "host", "srv", "srv_suffix"];
 
-    /// <summary>Other names of <c>srv</c>.</summary>
+    /// <summary>Aliases of <c>srv</c>.</summary>
     public static readonly ImmutableArray<string> SrvAliases = ["discovery_srv", "srv_domain"];
 
-    /// <summary>The first supported section by name, for the command line.</summary>
-    /// <exception cref="ConfigurationException">There is none: it says which there is instead, and what to do.</exception>
+    /// <summary>Returns the first supported section that is configured.</summary>
+    /// <exception cref="ConfigurationException">
+    /// There is none. The message contains advice for <c>haagentctl</c> users.
+    /// </exception>
     public static (string Name, JsonObject Section) Choose(JsonObject root) =>
         Find(root)
         ?? throw ConfigurationException.WithText(
             "etcd3",
-            null,
+            value: null,
             "Can not find suitable configuration of distributed configuration store\nAvailable implementations: "
                 + string.Join(", ", Supported)
                 + "\n"
@@ -42,20 +46,20 @@ public static class DcsSections
 
     private static string Advice(JsonObject root)
     {
-        const string NameEtcd = "a section etcd3 with hosts, or the option --dcs-url etcd3://HOST:2379";
+        const string HowToConfigure = "add an etcd3 section with hosts, or use --dcs-url etcd3://HOST:2379.";
         var others = Known.Except(Supported).Where(name => root[name] is not null).ToArray();
         if (others.Length > 0)
         {
             var sections = string.Join(" and ", others);
-            return $"The configuration names {sections}: this version cannot read a cluster's state from there. For that cluster use patronictl. "
-                + $"If the cluster's state is in etcd, say where: {NameEtcd}.";
+            return $"The configuration uses {sections}, which this version does not support. Use patronictl for that cluster. If the cluster uses etcd, {HowToConfigure}";
         }
 
         return Supported.FirstOrDefault(name => root[name] is not null) is { } unusable
-            ? $"The section {unusable} is there, but it holds no settings. Say where etcd is: {NameEtcd}."
-            : $"The configuration has no section for a store. Say where etcd is: {NameEtcd}.";
+            ? $"The {unusable} section is empty: {HowToConfigure}"
+            : $"The configuration has no DCS section: {HowToConfigure}";
     }
 
+    /// <summary>Like <see cref="Choose"/>, but returns null if there is no such section.</summary>
     public static (string Name, JsonObject Section)? Find(JsonObject root)
     {
         var name = Supported.FirstOrDefault(name => IsGiven(root, name));

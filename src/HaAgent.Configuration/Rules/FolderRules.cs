@@ -2,12 +2,14 @@ using HaAgent.Configuration.Local;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>The part of <c>--validate-config</c> about the agent's own folders: they must be there, or the agent must be able to make them.</summary>
+/// <summary>
+/// The part of <c>--validate-config</c> that checks that the agent's directories are writable or can be created.
+/// </summary>
 internal static class FolderRules
 {
     public static void Check(Validation v)
     {
-        // The agent never makes the folder of its log.
+        // The agent does not create its log directory.
         if (
             v.At("log.dir") is { } log
             && v.Text("log.dir") is { Length: > 0 } directory
@@ -34,21 +36,30 @@ internal static class FolderRules
         }
     }
 
-    private static string? Problem(string directory) =>
-        File.Exists(directory) ? $"'{directory}' is not a directory."
-        : !Directory.Exists(directory)
-            ? $"Directory '{directory}' does not exist. Create it, and give it to the user that the agent runs as."
-        : !UnixFile.MayCreateIn(directory)
-            ? $"This user may not write to '{directory}'. Give it to the user that the agent runs as."
-        : null;
+    private static string? Problem(string directory)
+    {
+        if (File.Exists(directory))
+        {
+            return $"'{directory}' is not a directory.";
+        }
 
-    /// <summary>It is not there, and this user may create it.</summary>
+        if (!Directory.Exists(directory))
+        {
+            return $"Directory '{directory}' does not exist. Create it with the agent's user as its owner.";
+        }
+
+        return UnixFile.MayCreateIn(directory)
+            ? null
+            : $"This user cannot write to '{directory}'. Make the agent's user its owner.";
+    }
+
+    /// <summary>Returns whether the directory does not exist and this user can create it.</summary>
     private static bool MayBeMade(string directory)
     {
         var parent = Path.GetFullPath(directory);
         while (!Path.Exists(parent))
         {
-            parent = Path.GetDirectoryName(parent)!; // the root exists
+            parent = Path.GetDirectoryName(parent)!; // The loop ends at "/", which always exists.
         }
 
         return !Path.Exists(directory) && UnixFile.MayCreateIn(parent);

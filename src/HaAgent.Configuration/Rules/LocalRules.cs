@@ -6,7 +6,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>The checks that validation, a start, a reload and <c>haagentctl</c> have in common.</summary>
+/// <summary>The checks that <c>--validate-config</c>, startup, a reload and <c>haagentctl</c> have in common.</summary>
 public static class LocalRules
 {
     private static readonly (string Setting, int? DefaultPort)[] PublishedAddresses =
@@ -16,8 +16,10 @@ public static class LocalRules
         ("postgresql.proxy_address", 5432),
     ];
 
-    /// <summary>Checks a configuration that is to replace the one in force. It does not use the network.</summary>
-    /// <exception cref="ConfigurationException">The first error. The old configuration must stay in force.</exception>
+    /// <summary>Checks a reloaded configuration, without using the network.</summary>
+    /// <exception cref="ConfigurationException">
+    /// The configuration is invalid. The caller must keep the old one.
+    /// </exception>
     public static void RequireReloadable(JsonObject root)
     {
         ThrowFirst([.. AgentOptionsRules.Check(root).Refusals, .. AgentErrors(root)]);
@@ -45,7 +47,9 @@ public static class LocalRules
         }
     }
 
-    /// <summary>These addresses become URLs in the member key, which the other members must be able to parse.</summary>
+    /// <summary>
+    /// Checks the addresses that become URLs in the member key, which the other members must be able to parse.
+    /// </summary>
     private static IEnumerable<ConfigurationException> AddressErrors(JsonObject root)
     {
         foreach (var (setting, defaultPort) in PublishedAddresses)
@@ -53,7 +57,11 @@ public static class LocalRules
             var text = ValueParsers.Text(SettingTree.At(root, setting));
             if (!string.IsNullOrWhiteSpace(text) && !IsAddress(text, defaultPort))
             {
-                yield return new(setting, text, "expected <HOST>:<PORT> with a port from 0 to 65535.");
+                yield return new ConfigurationException(
+                    setting,
+                    text,
+                    "expected <HOST>:<PORT> with a port from 0 to 65535."
+                );
             }
         }
     }

@@ -7,9 +7,14 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>The part of <c>--validate-config</c> about the local server: addresses, binaries, data directory.</summary>
+/// <summary>
+/// The part of <c>--validate-config</c> that checks the <c>postgresql</c> section: addresses, executables, commands and
+/// the data directory.
+/// </summary>
 internal static class PostgresqlValidator
 {
+    private const string NotExecutableMessage = "does not exist or is not executable.";
+
     private static readonly string[] Tools =
     [
         "pg_ctl",
@@ -59,7 +64,10 @@ internal static class PostgresqlValidator
         BootstrapScript(v, searchPath);
     }
 
-    /// <summary>Needed when a replica is lost, and seldom before. The start itself tells of a command that is written wrongly.</summary>
+    /// <summary>
+    /// Checks that the executables of the replica creation methods exist. A missing one would otherwise go unnoticed
+    /// until a replica is needed. Malformed commands are reported by the startup checks.
+    /// </summary>
     private static void ReplicaMethods(Validation v, JsonObject section, string searchPath)
     {
         foreach (var method in ReplicaMethod.Read(section, refuse: _ => { }))
@@ -77,7 +85,7 @@ internal static class PostgresqlValidator
         }
         catch (ConfigurationException)
         {
-            // The start itself tells of it.
+            // The startup checks report a malformed method.
         }
     }
 
@@ -85,11 +93,11 @@ internal static class PostgresqlValidator
     {
         if (program is { Command: [var name, ..] } && !IsProgram(name, searchPath))
         {
-            v.Add(new ConfigurationException(path, name, "is not there, or may not be executed.").Message);
+            v.Add(new ConfigurationException(path, name, NotExecutableMessage).Message);
         }
     }
 
-    /// <summary>A list of lines, or one text that holds them: both end up in the file as they are.</summary>
+    /// <summary>Checks a setting that is either a list of lines or one multi-line string.</summary>
     private static void Lines(Validation v, string path)
     {
         if (v.At(path)?.GetValueKind() != JsonValueKind.String)
@@ -102,7 +110,10 @@ internal static class PostgresqlValidator
         }
     }
 
-    /// <summary>A <c>pre_promote</c> that cannot be run keeps this node from ever being promoted: better known now than that night.</summary>
+    /// <summary>
+    /// Checks the callbacks and scripts. For example, a <c>pre_promote</c> script that cannot run would prevent every
+    /// promotion of this node.
+    /// </summary>
     private static void Commands(Validation v, string section, string searchPath)
     {
         if (v.At(section) is not JsonObject commands)
@@ -118,7 +129,10 @@ internal static class PostgresqlValidator
         }
     }
 
-    /// <summary>Run once, in a new cluster; a script that is missing then leaves half a cluster behind.</summary>
+    /// <summary>
+    /// Checks the post-bootstrap script. If it is missing, the bootstrap fails after the cluster has been partly
+    /// created.
+    /// </summary>
     private static void BootstrapScript(Validation v, string searchPath)
     {
         var path = Truthy.Is(v.At("bootstrap.post_bootstrap")) ? "bootstrap.post_bootstrap" : "bootstrap.post_init";
@@ -131,12 +145,13 @@ internal static class PostgresqlValidator
         {
             if (ShellWords.Split(command) is [var program, ..] && !IsProgram(program, searchPath))
             {
-                v.Add(new ConfigurationException(path, program, "is not there, or may not be executed.").Message);
+                v.Add(new ConfigurationException(path, program, NotExecutableMessage).Message);
             }
         }
         catch (FormatException e)
         {
-            v.Add($"{path}: cannot be split into words: {e.Message}."); // the command itself may hold a secret
+            // The command is not printed, because it may contain a secret.
+            v.Add($"{path}: cannot be split into arguments: {e.Message}.");
         }
     }
 
@@ -168,7 +183,9 @@ internal static class PostgresqlValidator
         }
     }
 
-    /// <returns>The path of <c>postgres</c>; null when it is not there.</returns>
+    /// <summary>
+    /// Checks that the PostgreSQL executables exist. Returns the path of <c>postgres</c>, or null if it is missing.
+    /// </summary>
     private static string? Binaries(Validation v, JsonObject section, string searchPath)
     {
         var directory = v.Text("postgresql.bin_dir") ?? "";
@@ -180,7 +197,7 @@ internal static class PostgresqlValidator
                 section["bin_dir"],
                 File.Exists(directory)
                     ? $"'{directory}' is not a directory."
-                    : $"Directory '{directory}' does not " + "exist."
+                    : $"Directory '{directory}' does not exist."
             );
             return null;
         }
@@ -216,11 +233,13 @@ internal static class PostgresqlValidator
             return;
         }
 
-        var problem =
-            directory.Length == 0 ? "is an empty string"
-            : File.Exists(directory) ? "is not a directory"
-            : !Directory.Exists(directory) ? null
-            : await ContentProblemAsync(directory, postgres, v.Stop);
+        var problem = directory switch
+        {
+            "" => "is an empty string",
+            _ when File.Exists(directory) => "is not a directory",
+            _ when Directory.Exists(directory) => await ContentProblemAsync(directory, postgres, v.Stop),
+            _ => null,
+        };
         if (problem is not null)
         {
             v.Add(Path, v.At(Path), "didn't pass validation: " + problem);
@@ -258,11 +277,12 @@ internal static class PostgresqlValidator
         var binary = postgres is null ? null : await BinaryVersionAsync(postgres, stop);
         return binary is null || binary == version
             ? null
-            : $"data_dir directory postgresql version ({version}) doesn't match with 'postgres --version' output "
-                + $"({binary})";
+            : $"data_dir directory postgresql version ({version}) doesn't match with 'postgres --version' output ({binary})";
     }
 
-    /// <returns>The major version; null when the binary does not tell it in time.</returns>
+    /// <summary>
+    /// Returns the major version from <c>postgres --version</c>, or null if the command fails or times out.
+    /// </summary>
     private static async Task<string?> BinaryVersionAsync(string postgres, CancellationToken stop)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop);

@@ -34,7 +34,7 @@ internal static class SecurityRules
         .. SecretFiles.Forms("keyfile_password"),
     ];
 
-    /// <summary>For the sections that both the agent and <c>haagentctl</c> use.</summary>
+    /// <summary>Checks the sections that both the agent and <c>haagentctl</c> use.</summary>
     public static IEnumerable<ConfigurationException> CheckClient(JsonObject root) =>
         [
             .. MisspelledSections(root, "", "ctl"),
@@ -44,7 +44,7 @@ internal static class SecurityRules
             .. UnknownKeys(root, "ctl.authentication", ["username", .. SecretFiles.Forms("password")]),
         ];
 
-    /// <summary>For the sections that only the agent uses.</summary>
+    /// <summary>Checks the sections that only the agent uses.</summary>
     public static IEnumerable<ConfigurationException> CheckAgent(JsonObject root) =>
         [
             .. MisspelledSections(root, "", "haagent"),
@@ -54,13 +54,12 @@ internal static class SecurityRules
             .. Users(root).SelectMany(user => IneffectiveTls(user.Path, user.Section)),
         ];
 
-    /// <summary>Settings that work as in libpq, but protect less than they seem to.</summary>
+    /// <summary>Returns warnings about settings that work as in libpq, but protect less than they appear to.</summary>
     public static IEnumerable<string> Notices(JsonObject root) =>
         Users(root)
             .Where(user => Truthy.Is(user.Section["sslrootcert"]) && !RequiresTls(user.Section))
             .Select(user =>
-                $"{user.Path}.sslrootcert: this sslmode also accepts a server without TLS, so the CA protects "
-                + "nothing. Set sslmode to verify-full or verify-ca."
+                $"{user.Path}.sslrootcert: this sslmode also accepts a server without TLS, so the CA protects nothing. Set sslmode to verify-full or verify-ca."
             );
 
     private static IEnumerable<(string Path, JsonObject Section)> Users(JsonObject root)
@@ -82,13 +81,17 @@ internal static class SecurityRules
         var mode = ValueParsers.Text(user["sslmode"]);
         if (mode == "disable" && ValueParsers.Text(user["channel_binding"]) == "require")
         {
-            yield return new($"{path}.channel_binding", "require", "needs TLS, but sslmode is disable. Change one.");
+            yield return new ConfigurationException(
+                $"{path}.channel_binding",
+                "require",
+                "needs TLS, but sslmode is disable. Change one."
+            );
         }
 
         // If these files are missing, libpq skips the check without an error.
         if (mode == "require" && MissingFile(user, "sslrootcert") is { } root and not "system")
         {
-            yield return new(
+            yield return new ConfigurationException(
                 $"{path}.sslrootcert",
                 root,
                 "there is no such file, so the server would not be verified. Correct the path."
@@ -97,7 +100,7 @@ internal static class SecurityRules
 
         if (RequiresTls(user) && MissingFile(user, "sslcrl") is { } revocations)
         {
-            yield return new(
+            yield return new ConfigurationException(
                 $"{path}.sslcrl",
                 revocations,
                 "there is no such file, so revoked certificates would be accepted. Correct the path."
@@ -135,12 +138,12 @@ internal static class SecurityRules
         var setting = prefix + ConfigurationException.Printable(name);
         if (name != key)
         {
-            return new(setting, null, "a colon and a space must follow the name of a setting.");
+            return new(setting, value: null, "a colon and a space must follow the name of a setting.");
         }
 
         return new(
             setting,
-            null,
+            value: null,
             KeySpelling.Correct(key, known) is { } meant
                 ? $"is not a setting. Did you mean {meant}?"
                 : $"is not a setting, and would have no effect. Remove it, or use one of: {string.Join(", ", known)}."

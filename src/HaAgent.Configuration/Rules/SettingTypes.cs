@@ -4,11 +4,11 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>Checks that each local setting has a type and a size that its reader can use.</summary>
+/// <summary>Checks the type and the size of each local setting.</summary>
 /// <remarks>
-/// The readers are tolerant, because most of them also read the dynamic configuration: they take a value of the wrong
-/// type as absent. Without this check, a list in place of <c>postgresql.parameters</c> would drop all parameters.
-/// Null and an empty string always count as absent.
+/// The readers treat a value of the wrong type as absent, because most of them also read the dynamic configuration.
+/// Without this check, a list in place of <c>postgresql.parameters</c> would drop all parameters. Null and an empty
+/// string always count as absent.
 /// </remarks>
 internal sealed class SettingTypes(JsonObject root)
 {
@@ -19,7 +19,7 @@ internal sealed class SettingTypes(JsonObject root)
 
     private readonly List<ConfigurationException> _errors = [];
 
-    /// <summary>For the sections that both the agent and <c>haagentctl</c> use.</summary>
+    /// <summary>Checks the sections that both the agent and <c>haagentctl</c> use.</summary>
     public static List<ConfigurationException> CheckClient(JsonObject root)
     {
         var check = new SettingTypes(root);
@@ -32,7 +32,10 @@ internal sealed class SettingTypes(JsonObject root)
         return check._errors;
     }
 
-    /// <summary>For the sections that only the agent uses. <c>bootstrap.dcs</c> is a dynamic configuration.</summary>
+    /// <summary>
+    /// Checks the sections that only the agent uses. The content of <c>bootstrap.dcs</c> is checked separately, as a
+    /// dynamic configuration.
+    /// </summary>
     public static List<ConfigurationException> CheckAgent(JsonObject root)
     {
         var check = new SettingTypes(root);
@@ -44,7 +47,7 @@ internal sealed class SettingTypes(JsonObject root)
         check.Section("haagent").Texts("run_dir");
         var watchdog = check.Section("watchdog");
         watchdog.Texts("mode", "device");
-        watchdog.Integer("safety_margin", -1, 86_400);
+        watchdog.Integer("safety_margin", min: -1, max: 86_400);
         var restapi = check.Section("restapi", isChecked: true);
         restapi.Texts("listen", "connect_address", "keyfile", "keyfile_password");
         restapi.Integer("request_queue_size", 0, int.MaxValue);
@@ -57,9 +60,10 @@ internal sealed class SettingTypes(JsonObject root)
 
     private Scope Top => new(root, "", _errors);
 
-    /// <param name="isChecked">The type of the section itself is reported by <see cref="CheckClient"/>.</param>
+    /// <summary>Returns the checker for a top-level section.</summary>
+    /// <param name="isChecked">Whether <see cref="CheckClient"/> has already checked that the section is a map.</param>
     private Scope Section(string name, bool isChecked = false) =>
-        isChecked ? new(root[name] as JsonObject, name + ".", _errors) : Top.Map(name);
+        isChecked ? new Scope(root[name] as JsonObject, name + ".", _errors) : Top.Map(name);
 
     private void Name(string key)
     {
@@ -91,7 +95,7 @@ internal sealed class SettingTypes(JsonObject root)
         etcd.Texts("host", "url", "proxy", "srv", "srv_suffix", "discovery_srv", "srv_domain");
         etcd.Texts("protocol", "cacert", "cert", "key", "username", "password");
         etcd.Lists("hosts");
-        etcd.Integer("port", 1, 65535);
+        etcd.Integer("port", min: 1, max: 65535);
         etcd.Booleans("use_proxies");
     }
 
@@ -110,7 +114,7 @@ internal sealed class SettingTypes(JsonObject root)
         section.Texts("bin_dir", "database", "pgpass", "krbsrvname", "custom_conf");
         section.Booleans("use_unix_socket", "use_unix_socket_repl", "use_pg_rewind");
         section.Booleans("remove_data_directory_on_rewind_failure", "remove_data_directory_on_diverged_timelines");
-        section.Integer("pg_ctl_timeout", 0, 999_999, unit: "s");
+        section.Integer("pg_ctl_timeout", min: 0, max: 999_999, unit: "s");
         section.Lists("create_replica_methods", "create_replica_method");
         section.Parameters("recovery_conf");
         _ = section.Map("callbacks");
@@ -181,7 +185,7 @@ internal sealed class SettingTypes(JsonObject root)
         }
     }
 
-    /// <summary>One map of the configuration. If it is absent or not a map, all checks of its keys pass.</summary>
+    /// <summary>Checks the keys of one map. If the map is absent or has another type, all checks pass.</summary>
     private readonly struct Scope(JsonObject? map, string prefix, List<ConfigurationException> errors)
     {
         private const string MapRemedy = "must be a map: lines of the form \"name: value\", without a leading dash.";
@@ -191,9 +195,12 @@ internal sealed class SettingTypes(JsonObject root)
         public JsonNode? this[string key] => map?[key];
 
         public void Fail(string key, string remedy) =>
-            errors.Add(new(PathOf(key), SettingTree.Show(PathOf(key), this[key]!), remedy));
+            errors.Add(new ConfigurationException(PathOf(key), SettingTree.Show(PathOf(key), this[key]!), remedy));
 
-        /// <summary>As in Patroni, <c>[]</c>, <c>false</c> and <c>0</c> stand for an empty map.</summary>
+        /// <summary>
+        /// Checks that the value is a map, and returns its checker. As in Patroni, <c>[]</c>, <c>false</c> and <c>0</c>
+        /// count as an empty map.
+        /// </summary>
         public Scope Map(string key)
         {
             if (this[key] is not JsonObject && Truthy.Is(this[key]))
@@ -204,12 +211,21 @@ internal sealed class SettingTypes(JsonObject root)
             return new(this[key] as JsonObject, PathOf(key) + ".", errors);
         }
 
-        /// <summary>The section of a custom method. A string in its place may hold a secret.</summary>
+        /// <summary>
+        /// Like <see cref="Map"/>, for the section of a custom method. An invalid value is not printed, because it may
+        /// contain a secret.
+        /// </summary>
         public Scope Method(string key)
         {
             if (this[key] is { } node and not JsonObject && Truthy.Is(node))
             {
-                errors.Add(new(PathOf(key), SettingTree.TypeOf(node), "must be a map with the key command."));
+                errors.Add(
+                    new ConfigurationException(
+                        PathOf(key),
+                        SettingTree.TypeOf(node),
+                        "must be a map with the key command."
+                    )
+                );
             }
 
             return new(this[key] as JsonObject, PathOf(key) + ".", errors);
@@ -236,7 +252,7 @@ internal sealed class SettingTypes(JsonObject root)
             }
         }
 
-        /// <summary>Each is a scalar, or a list of scalars.</summary>
+        /// <summary>Checks that each value is a scalar or a list of scalars.</summary>
         public void Lists(params ReadOnlySpan<string> keys)
         {
             foreach (var key in keys)

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>What the checks ask the network. A missing answer is "unknown", never "no".</summary>
+/// <summary>The DNS lookups and TCP probes that the configuration checks use.</summary>
 internal static class Sockets
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -46,18 +46,19 @@ internal static class Sockets
         }
         catch (SocketException failure)
         {
-            // "Try again" is a name server that is away, as after a power cut; only a definite answer counts as no.
+            // Only a definite response proves that the name does not exist. A temporary failure may mean that the name
+            // server is down, for example after a power outage.
             return failure.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData
                 ? Resolution.DoesNotExist
                 : Resolution.Unknown;
         }
         catch (ArgumentException)
         {
-            return Resolution.DoesNotExist; // longer than a host name can be
+            return Resolution.DoesNotExist; // The text is too long to be a host name.
         }
     }
 
-    /// <summary>Binds and lets go again.</summary>
+    /// <summary>Checks whether this process could listen on the port, by binding it briefly.</summary>
     public static async Task<PortState> ProbeAsync(string host, int port, CancellationToken stop)
     {
         foreach (var address in await BindAddressesAsync(host, stop))
@@ -75,7 +76,7 @@ internal static class Sockets
                     SocketError.AddressAlreadyInUse => PortState.Taken,
                     SocketError.AccessDenied => PortState.NotAllowed,
                     SocketError.AddressNotAvailable => PortState.NotOurAddress,
-                    _ => PortState.Unknown, // e.g. no IPv6 on this host
+                    _ => PortState.Unknown, // For example, the host has no IPv6.
                 };
             }
         }
@@ -83,7 +84,7 @@ internal static class Sockets
         return PortState.Free;
     }
 
-    /// <returns>Whether a TCP connection came about.</returns>
+    /// <summary>Returns whether a TCP connection can be opened within the timeout.</summary>
     public static async Task<bool> IsReachableAsync(string host, int port, CancellationToken stop)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop);

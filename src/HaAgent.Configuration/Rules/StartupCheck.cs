@@ -9,20 +9,23 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>What must hold before the agent touches anything: one clear error, or a start.</summary>
-/// <remarks>It reads and asks, but changes nothing, neither on disk nor in the store.</remarks>
+/// <summary>Checks the configuration at startup, and stops the agent at the first error.</summary>
+/// <remarks>The check reads files and uses the network, but changes nothing on disk or in the DCS.</remarks>
 public static class StartupCheck
 {
+    private const int DefaultPostgresPort = 5432;
+
     private static readonly string[] TimingSettings = ["ttl", "loop_wait", "retry_timeout"];
 
-    /// <returns>Notices for the log: what is ignored, adjusted or could not be checked.</returns>
-    /// <exception cref="ConfigurationException">The first thing that is wrong.</exception>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <summary>Runs all checks.</summary>
+    /// <returns>Warnings about settings that are ignored, adjusted or could not be checked.</returns>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public static async Task<ImmutableArray<string>> RunAsync(LocalConfiguration configuration, CancellationToken stop)
     {
         var root = configuration.Root;
-        Require(root, "name", "Give this node a name that is unique in the cluster.");
-        Require(root, "scope", "Give the name of the cluster, the same on all its nodes.");
+        Require(root, "name", "Specify a node name that is unique in the cluster.");
+        Require(root, "scope", "Specify the cluster name, which must be the same on all nodes.");
         var findings = AgentOptionsRules.Check(root);
         if (findings.Refusals.Length > 0)
         {
@@ -32,9 +35,9 @@ public static class StartupCheck
         LocalRules.ThrowFirst(LocalRules.AgentErrors(root));
         var restapi = RestApiOptions.Read(root);
         var log = LogOptions.Read(root);
-        Require(root, "postgresql.data_dir", "Give the path of PostgreSQL's data directory.");
-        Require(root, "postgresql.listen", "Give the addresses and the port of PostgreSQL, e.g. 0.0.0.0:5432.");
-        var postgresql = Address(root, "postgresql.listen", 5432);
+        Require(root, "postgresql.data_dir", "Specify the path of PostgreSQL's data directory.");
+        Require(root, "postgresql.listen", "Specify the addresses and the port of PostgreSQL, e.g. 0.0.0.0:5432.");
+        var postgresql = Address(root, "postgresql.listen", DefaultPostgresPort);
         Timing(root);
         var notices = ImmutableArray.CreateBuilder<string>();
         foreach (var source in new[] { configuration.Warnings, findings.Notices, restapi.Notices, log.Notices })
@@ -52,7 +55,8 @@ public static class StartupCheck
         }
         catch (ConfigurationException e) when (ServerMayRun(root))
         {
-            // A primary that nobody looks after is worse than an agent that nobody can ask.
+            // PostgreSQL may be running as a primary. Leaving it unmanaged is worse than running the agent without a
+            // working REST API.
             notices.Add(e.Message);
         }
 
@@ -61,34 +65,35 @@ public static class StartupCheck
 
     private static void Require(JsonObject root, string path, string remedy)
     {
-        var node = Node(root, path);
+        var node = SettingTree.At(root, path);
         if (node is JsonObject or JsonArray)
         {
-            throw new ConfigurationException(path, SettingTree.Show(path, node), "expected a text. " + remedy);
+            throw new ConfigurationException(path, SettingTree.Show(path, node), "expected a string. " + remedy);
         }
 
         if (string.IsNullOrWhiteSpace(ValueParsers.Text(node)))
         {
-            throw new ConfigurationException(path, null, "is not set. " + remedy);
+            throw new ConfigurationException(path, value: null, "is not set. " + remedy);
         }
     }
 
     private static (string Host, int Port) Address(JsonObject root, string path, int? defaultPort)
     {
-        var text = ValueParsers.Text(Node(root, path));
+        var text = ValueParsers.Text(SettingTree.At(root, path));
         return ValueParsers.HostAndPort(text, defaultPort)
             ?? throw new ConfigurationException(path, text, "expected <HOST>:<PORT> with a port from 0 to 65535.");
     }
 
     /// <summary>
-    /// Values that break the rule between them are adjusted later; what is no time at all is refused.
+    /// Rejects timing settings that are not a positive number of seconds. Values that violate <c>loop_wait + 2 *
+    /// retry_timeout &lt;= ttl</c> are adjusted later.
     /// </summary>
     private static void Timing(JsonObject root)
     {
         foreach (var name in TimingSettings)
         {
             var path = "bootstrap.dcs." + name;
-            var node = Node(root, path);
+            var node = SettingTree.At(root, path);
             if (node is null)
             {
                 continue;
@@ -105,7 +110,11 @@ public static class StartupCheck
                 && seconds > 0;
             if (!isSeconds)
             {
-                throw new ConfigurationException(path, TextualForm.Of(node), "give a whole number of seconds above 0.");
+                throw new ConfigurationException(
+                    path,
+                    TextualForm.Of(node),
+                    "must be a positive whole number of seconds."
+                );
             }
         }
     }
@@ -120,8 +129,8 @@ public static class StartupCheck
         {
             throw new ConfigurationException(
                 "etcd3",
-                null,
-                "is not set. Give the addresses of etcd, e.g. etcd3: " + "{hosts: [10.0.0.1:2379]}."
+                value: null,
+                "is not set. Specify the etcd addresses, e.g. etcd3: {hosts: [10.0.0.1:2379]}."
             );
         }
 
@@ -130,12 +139,12 @@ public static class StartupCheck
             .FirstOrDefault(address => Truthy.Is(section[address]))
             ?? throw new ConfigurationException(
                 name,
-                null,
-                "holds no address. Give one of hosts, host, url, proxy " + "or srv."
+                value: null,
+                "contains no address. Set one of hosts, host, url, proxy or srv."
             );
         if (key is not ("proxy" or "url" or "hosts" or "host"))
         {
-            return; // DNS names them, and may do so later
+            return; // SRV discovery finds the hosts, and its records may not exist yet.
         }
 
         var path = $"{name}.{key}";
@@ -151,7 +160,7 @@ public static class StartupCheck
 
         if (missing.Count == hosts.Count && !ServerMayRun(root))
         {
-            // A URL may hold a password, so only plain addresses are repeated.
+            // A URL may contain a password, so only plain addresses are printed.
             throw new ConfigurationException(
                 path,
                 key is "hosts" or "host" ? TextualForm.Of(section[key]) : null,
@@ -160,7 +169,7 @@ public static class StartupCheck
         }
 
         notices.AddRange(
-            missing.Select(host => $"{path}: the host {host} does not exist: its name cannot be " + "resolved.")
+            missing.Select(host => $"{path}: the host {host} does not exist: its name cannot be resolved.")
         );
     }
 
@@ -176,10 +185,17 @@ public static class StartupCheck
         asked.AddRange(postgresqlHosts.Split(',').Select(host => ("postgresql.listen", host)));
         foreach (var path in new[] { "restapi.connect_address", "postgresql.connect_address" })
         {
-            if (Truthy.Is(Node(root, path)))
+            if (Truthy.Is(SettingTree.At(root, path)))
             {
                 asked.Add(
-                    (path, Address(root, path, path.StartsWith("restapi", StringComparison.Ordinal) ? null : 5432).Host)
+                    (
+                        path,
+                        Address(
+                            root,
+                            path,
+                            path.StartsWith("restapi", StringComparison.Ordinal) ? null : DefaultPostgresPort
+                        ).Host
+                    )
                 );
             }
         }
@@ -189,9 +205,13 @@ public static class StartupCheck
             switch (await Sockets.ResolveAsync(host, stop))
             {
                 case Sockets.Resolution.DoesNotExist:
-                    throw new ConfigurationException(path, ValueParsers.Text(Node(root, path)), NoSuchHost(host));
+                    throw new ConfigurationException(
+                        path,
+                        ValueParsers.Text(SettingTree.At(root, path)),
+                        NoSuchHost(host)
+                    );
                 case Sockets.Resolution.Unknown:
-                    notices.Add($"{path}: it is not known whether the host {host} exists: no name server answered.");
+                    notices.Add($"{path}: could not check whether the host {host} exists: no name server responded.");
                     break;
                 default:
                     break;
@@ -213,12 +233,12 @@ public static class StartupCheck
                 "restapi.listen",
                 configuration.Text("restapi.listen"),
                 FormattableString.Invariant(
-                    $"Couldn't start a service on '{restapi.ListenHost}:{restapi.ListenPort}', "
-                ) + $"please check your `restapi.listen` configuration: {why}"
+                    $"Couldn't start a service on '{restapi.ListenHost}:{restapi.ListenPort}', please check your `restapi.listen` configuration: {why}"
+                )
             );
         }
 
-        // A server that runs already, ours from before, holds its port by right.
+        // If this node's PostgreSQL is already running, its port is expected to be in use.
         if (ServerMayRun(configuration.Root))
         {
             return;
@@ -234,35 +254,28 @@ public static class StartupCheck
     }
 
     private static string NoSuchHost(string host) =>
-        $"the host {ConfigurationException.Printable(host)} does not exist: its name cannot be resolved. "
-        + "Correct it, or add it to DNS or /etc/hosts.";
+        $"the host {ConfigurationException.Printable(host)} does not exist: its name cannot be resolved. Correct it, or add it to DNS or /etc/hosts.";
 
-    /// <summary>A server may be running here: then the agent must come up and look after it, whatever the name servers say.</summary>
+    /// <summary>
+    /// Returns whether the data directory has a <c>postmaster.pid</c>. If so, the agent must start and manage the
+    /// server despite DNS, port or TLS errors.
+    /// </summary>
     private static bool ServerMayRun(JsonObject root) =>
-        File.Exists(Path.Combine(ValueParsers.Text(Node(root, "postgresql.data_dir")) ?? "", "postmaster.pid"));
+        File.Exists(
+            Path.Combine(ValueParsers.Text(SettingTree.At(root, "postgresql.data_dir")) ?? "", "postmaster.pid")
+        );
 
     private static string? Explained(Sockets.PortState state, int port) =>
         state switch
         {
             Sockets.PortState.Taken => FormattableString.Invariant(
-                $"port {port} is already in use by another process. Stop that one, or choose another port."
+                $"port {port} is already in use by another process. Stop that process, or choose another port."
             ),
             Sockets.PortState.NotAllowed => FormattableString.Invariant(
-                $"this user may not listen on port {port}. Choose one above 1023."
+                $"this user may not listen on port {port}. Choose a port above 1023."
             ),
             Sockets.PortState.NotOurAddress =>
-                "this host has no such address. Give one that it has, or 0.0.0.0 for all.",
+                "this host has no such address. Specify one of its addresses, or 0.0.0.0 for all.",
             _ => null,
         };
-
-    private static JsonNode? Node(JsonObject root, string path)
-    {
-        JsonNode? node = root;
-        foreach (var key in path.Split('.'))
-        {
-            node = (node as JsonObject)?[key];
-        }
-
-        return node;
-    }
 }

@@ -3,7 +3,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>The part of <c>--validate-config</c> about the configuration store.</summary>
+/// <summary>The part of <c>--validate-config</c> that checks the DCS section.</summary>
 internal static class StoreValidator
 {
     private const int DefaultPort = 2379;
@@ -15,7 +15,7 @@ internal static class StoreValidator
         {
             foreach (var name in DcsSections.Supported)
             {
-                v.Add(name, null, "is not defined.");
+                v.Add(name, node: null, "is not defined.");
             }
         }
 
@@ -34,11 +34,11 @@ internal static class StoreValidator
         {
             foreach (var key in DcsSections.AddressKeys.Order(StringComparer.Ordinal))
             {
-                v.Add($"{name}.{key}", null, "is not defined.");
+                v.Add($"{name}.{key}", node: null, "is not defined.");
             }
         }
 
-        v.Integer($"{name}.port", 1, 65535);
+        v.Integer($"{name}.port", smallest: 1, largest: 65535);
         var port = ValueParsers.Integer(section["port"]) is { } number and > 0 and <= 65535 ? (int)number : DefaultPort;
         if (section["host"] is { } host)
         {

@@ -6,7 +6,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Rules;
 
-/// <summary>One run of the validator: single checks, and the lines they have found.</summary>
+/// <summary>
+/// The checks for individual settings, and the problems that they have reported during one run of
+/// <c>--validate-config</c>. A check returns null if the value is missing or has the wrong type.
+/// </summary>
 internal sealed class Validation(JsonObject root, bool ignoreListenPort, CancellationToken stop)
 {
     public const string WrongValue = "didn't pass validation: Wrong value";
@@ -23,13 +26,16 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
 
     public void Add(string line) => _lines.Add(line);
 
-    /// <param name="path">Dotted; list indexes as numbers.</param>
-    /// <param name="node">Its value; null for a missing key, which leaves two spaces.</param>
-    /// <param name="problem">Text of the contract.</param>
+    /// <summary>Reports a problem in Patroni's format.</summary>
+    /// <param name="path">The dotted path of the setting, with list indexes as numbers.</param>
+    /// <param name="node">
+    /// The value, or null if it is missing. The line then has two consecutive spaces, as in Patroni.
+    /// </param>
+    /// <param name="problem">The description, in Patroni's wording where there is one.</param>
     public void Add(string path, JsonNode? node, string problem) =>
         _lines.Add($"{path} {(node is null ? "" : SettingTree.Show(path, node))} {problem}");
 
-    /// <summary>A mistake that a start would name, unless a line about the same setting is there already.</summary>
+    /// <summary>Reports an error from the startup checks, unless the same setting has already been reported.</summary>
     public void AddUnlessReported(ConfigurationException mistake)
     {
         if (!IsReported(_lines, mistake))
@@ -38,38 +44,21 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
         }
     }
 
-    /// <summary>Whether one of the lines is about the setting of this mistake.</summary>
+    /// <summary>Returns whether one of the lines refers to the same setting as <paramref name="mistake"/>.</summary>
     public static bool IsReported(IEnumerable<string> lines, ConfigurationException mistake) =>
-        lines.Any(line =>
-            line == mistake.Message
-            || (
-                mistake.Setting is { } setting
-                && (
-                    line.StartsWith(setting + " ", StringComparison.Ordinal)
-                    || line.StartsWith(setting + ":", StringComparison.Ordinal)
-                    || line.StartsWith(setting + ".", StringComparison.Ordinal)
-                )
-            )
-        );
+        lines.Any(line => line == mistake.Message || (mistake.Setting is { } setting && RefersTo(line, setting)));
 
-    public JsonNode? At(string path)
-    {
-        JsonNode? node = root;
-        foreach (var key in path.Split('.'))
-        {
-            node = (node as JsonObject)?[key];
-        }
+    public JsonNode? At(string path) => SettingTree.At(root, path);
 
-        return node;
-    }
-
-    /// <returns>The value; null when missing, which is reported when <paramref name="required"/>.</returns>
+    /// <summary>
+    /// Returns the value, or null if it is missing. A missing value is reported if it is <paramref name="required"/>.
+    /// </summary>
     public JsonNode? Get(string path, bool required)
     {
         var node = At(path);
         if (node is null && required)
         {
-            Add(path, null, "is not defined.");
+            Add(path, node: null, "is not defined.");
         }
 
         return node;
@@ -162,7 +151,7 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
         }
     }
 
-    /// <summary><c>host:port</c> as others are to reach it.</summary>
+    /// <summary>Checks a <c>host:port</c> that other hosts must be able to connect to.</summary>
     public async Task ConnectAddressAsync(string path, int? defaultPort, bool required = false)
     {
         if (Text(path, required) is not { } text)
@@ -196,7 +185,9 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
         }
     }
 
-    /// <summary>An address to listen on; every host is tried, unless told not to.</summary>
+    /// <summary>
+    /// Checks a listen address. Unless the <c>-i</c> option was given, the port must be free on each host.
+    /// </summary>
     public async Task ListenAsync(string path, int? defaultPort)
     {
         if (Text(path, required: true) is not { } text)
@@ -234,7 +225,7 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
         }
     }
 
-    /// <summary>One or more <c>host:port</c> of a store: each must take a TCP connection.</summary>
+    /// <summary>Checks that a <c>host:port</c> of the DCS accepts a TCP connection.</summary>
     public async Task ReachableAsync(string path, JsonNode? node, int defaultPort)
     {
         var text = ValueParsers.Text(node);
@@ -250,4 +241,9 @@ internal sealed class Validation(JsonObject root, bool ignoreListenPort, Cancell
             Add(path, node, FormattableString.Invariant($"didn't pass validation: {host}:{port} is not reachable"));
         }
     }
+
+    private static bool RefersTo(string line, string setting) =>
+        line.StartsWith(setting + " ", StringComparison.Ordinal)
+        || line.StartsWith(setting + ":", StringComparison.Ordinal)
+        || line.StartsWith(setting + ".", StringComparison.Ordinal);
 }

@@ -5,11 +5,17 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tls;
 
-/// <summary>Which certificates of members' REST servers are accepted, and which one is shown to them (cli.md 8).</summary>
+/// <summary>
+/// Creates the TLS options for requests to the REST API of members: which server certificates are accepted, and which
+/// client certificate is presented. See docs/security.md, "Outgoing connections".
+/// </summary>
 public static class MemberTls
 {
-    /// <summary>As the command line does it.</summary>
-    /// <exception cref="ConfigurationException">A file that cannot be used.</exception>
+    /// <summary>
+    /// Creates the options for <c>haagentctl</c>. <c>ctl.insecure</c> disables the host name check and, unless there is
+    /// a client certificate, the chain verification.
+    /// </summary>
+    /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
     public static SslClientAuthenticationOptions Options(CtlOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -18,10 +24,11 @@ public static class MemberTls
     }
 
     /// <summary>
-    /// For an agent: the chain is verified if a CA or a client certificate is configured. As in Patroni, the host name
-    /// is never checked, and <c>ctl.insecure</c> turns verification off unless there is a client certificate.
+    /// Creates the options for an agent. The chain is verified if a CA or a client certificate is configured. As in
+    /// Patroni, the host name is never checked, and <c>ctl.insecure</c> disables verification unless there is a client
+    /// certificate.
     /// </summary>
-    /// <exception cref="ConfigurationException">A file that cannot be used.</exception>
+    /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
     public static SslClientAuthenticationOptions BetweenAgents(CtlOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -29,8 +36,8 @@ public static class MemberTls
     }
 
     /// <summary>
-    /// For an agent that starts although <see cref="BetweenAgents"/> fails. It shows no client certificate, and if the
-    /// CA file is unusable too, it accepts no member.
+    /// Creates the options for an agent that must start although <see cref="BetweenAgents"/> has failed. They present
+    /// no client certificate and, if the CA file is also unusable, accept no server.
     /// </summary>
     public static SslClientAuthenticationOptions Fallback(CtlOptions settings)
     {
@@ -41,7 +48,10 @@ public static class MemberTls
         }
         catch (ConfigurationException)
         {
-            return new() { CertificateChainPolicy = Trusting(null, settings.CaSetting, trustsSystem: false) };
+            return new SslClientAuthenticationOptions
+            {
+                CertificateChainPolicy = Trusting(authorities: null, settings.CaSetting, trustsSystem: false),
+            };
         }
     }
 
@@ -84,8 +94,8 @@ public static class MemberTls
     }
 
     /// <summary>
-    /// Nothing is fetched while a chain is built: a certificate may name addresses of intermediates and revocation lists, and a
-    /// handshake that waits for one of them is an answer that comes too late.
+    /// Creates a policy that never downloads intermediate certificates or revocation lists, because a download could
+    /// delay the handshake beyond the request's timeout.
     /// </summary>
     private static X509ChainPolicy Trusting(string? authorities, string setting, bool trustsSystem)
     {

@@ -5,21 +5,22 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tls;
 
-/// <summary>A certificate with its private key, and the intermediates that go with it.</summary>
+/// <summary>A certificate with its private key and its intermediate certificates.</summary>
 public sealed record KeyedCertificate(X509Certificate2 Certificate, X509Certificate2Collection Intermediates);
 
-/// <summary>Certificates and keys in PEM files that settings name; every mistake is one sentence with the setting.</summary>
+/// <summary>Loads certificates and keys from PEM files. Each error names the setting that refers to the file.</summary>
 public static class PemFiles
 {
     private const string EncryptedKey = "-----BEGIN ENCRYPTED PRIVATE KEY-----";
     private const long MaxBytes = 16 << 20;
 
-    /// <param name="section">Holds <c>certfile</c>, <c>keyfile</c> and <c>keyfile_password</c>.</param>
-    /// <param name="keyFile">Null: the key is in the certificate's file.</param>
-    /// <exception cref="ConfigurationException">A file that cannot be used.</exception>
+    /// <summary>Loads a certificate, its intermediates and its private key.</summary>
+    /// <param name="section">The name of the configuration section, for error messages.</param>
+    /// <param name="keyFile">The key file, or null if the key is in the certificate file.</param>
+    /// <exception cref="ConfigurationException">A file is unreadable or invalid, or the key does not match.</exception>
     public static KeyedCertificate WithKey(string section, string certificateFile, string? keyFile, string? password)
     {
-        // Each file once: it may be replaced at any moment.
+        // Read each file only once, because it can be replaced at any moment.
         var certificatePem = ReadText($"{section}.certfile", certificateFile);
         var all = Parse($"{section}.certfile", certificateFile, certificatePem);
         var (keySetting, keyPath) = keyFile is null
@@ -32,7 +33,7 @@ public static class PemFiles
             throw new ConfigurationException(
                 keySetting,
                 keyPath,
-                $"the private key is encrypted. Give its password in {section}.keyfile_password."
+                $"the private key is encrypted. Set its password in {section}.keyfile_password."
             );
         }
 
@@ -51,7 +52,7 @@ public static class PemFiles
                 ? X509Certificate2.CreateFromEncryptedPem(certificatePem, keyPem, password)
                 : X509Certificate2.CreateFromPem(certificatePem, keyPem);
             all.RemoveAt(0);
-            return new(certificate, all);
+            return new KeyedCertificate(certificate, all);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -59,13 +60,14 @@ public static class PemFiles
                 keySetting,
                 keyPath,
                 isEncrypted
-                    ? $"holds no private key that belongs to the certificate and that {section}.keyfile_password opens ({e.Message})"
-                    : $"holds no private key that belongs to the certificate ({e.Message})"
+                    ? $"contains no private key that matches the certificate and can be decrypted with {section}.keyfile_password ({e.Message})"
+                    : $"contains no private key that matches the certificate ({e.Message})"
             );
         }
     }
 
-    /// <exception cref="ConfigurationException">The file cannot be read, or holds none.</exception>
+    /// <summary>Loads all certificates in a file.</summary>
+    /// <exception cref="ConfigurationException">The file is unreadable or contains no certificate.</exception>
     public static X509Certificate2Collection Certificates(string setting, string path) =>
         Parse(setting, path, ReadText(setting, path));
 
@@ -86,7 +88,7 @@ public static class PemFiles
             : throw new ConfigurationException(
                 setting,
                 path,
-                "holds no PEM certificate (-----BEGIN CERTIFICATE-----)."
+                "contains no PEM certificate (-----BEGIN CERTIFICATE-----)."
             );
     }
 
@@ -94,7 +96,7 @@ public static class PemFiles
     {
         try
         {
-            // Reading a FIFO or a device might never end.
+            // Reading a FIFO or a device could block forever.
             if (File.Exists(path) && (!UnixFile.IsRegular(path) || new FileInfo(path).Length > MaxBytes))
             {
                 throw new ConfigurationException(setting, path, "is not a regular file of at most 16 MB.");

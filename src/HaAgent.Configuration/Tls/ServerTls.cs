@@ -4,12 +4,14 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tls;
 
-/// <summary>What the REST API shows of itself, and whose signature it accepts on a client's certificate.</summary>
-/// <param name="Authorities">Empty: nobody's.</param>
+/// <summary>The REST API's server certificate, and the CAs that it trusts for client certificates.</summary>
+/// <param name="Authorities">If empty, no client certificate is trusted.</param>
 public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection Authorities)
 {
-    /// <summary>Reads the files, at the start as after a reload.</summary>
-    /// <exception cref="ConfigurationException">A file that cannot be used, or settings that would let in everybody, or nobody.</exception>
+    /// <summary>Reads the certificate files, at startup and on each reload.</summary>
+    /// <exception cref="ConfigurationException">
+    /// A file is unusable, or <c>verify_client</c> is set without a server certificate or a CA.
+    /// </exception>
     public static ServerTls Read(RestTlsOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -18,7 +20,7 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
             throw new ConfigurationException(
                 "restapi.verify_client",
                 Text(settings.VerifyClient),
-                "client certificates need TLS. Set restapi.certfile, or remove it and use restapi.authentication or allowlist."
+                "client certificates need TLS. Set restapi.certfile, or remove verify_client and use restapi.authentication or allowlist."
             );
         }
 
@@ -26,9 +28,8 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
         {
             throw new ConfigurationException(
                 "restapi.cafile",
-                null,
-                "is not set, but restapi.verify_client is optional: no client could change anything. Name the file "
-                    + "with the certificate of the authority that signs the clients' certificates."
+                value: null,
+                "is not set, but restapi.verify_client is optional: no client could change anything. Set it to the CA that signs the client certificates."
             );
         }
 
@@ -36,9 +37,8 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
         {
             throw new ConfigurationException(
                 "restapi.cafile",
-                null,
-                "is not set, but restapi.verify_client is required: no client could connect. Name the file with the certificate "
-                    + "of the authority that signs the clients' certificates."
+                value: null,
+                "is not set, but restapi.verify_client is required: no client could connect. Set it to the CA that signs the client certificates."
             );
         }
 

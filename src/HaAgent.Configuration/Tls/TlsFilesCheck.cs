@@ -4,23 +4,22 @@ using HaAgent.Configuration.Options;
 
 namespace HaAgent.Configuration.Tls;
 
-/// <summary>Whether the files of <c>restapi</c> and <c>ctl</c> can be used, before anything is started with them.</summary>
+/// <summary>Checks that the TLS files in the <c>restapi</c> and <c>ctl</c> sections are usable.</summary>
 internal static class TlsFilesCheck
 {
-    /// <param name="notices">Gets what is no mistake, but no good idea either.</param>
-    /// <exception cref="ConfigurationException">The first file that cannot be used, or settings that contradict each other.</exception>
+    /// <summary>Reads all TLS files.</summary>
+    /// <param name="notices">Receives warnings about settings that are valid but risky.</param>
+    /// <exception cref="ConfigurationException">A file is unusable, or the settings contradict each other.</exception>
     public static void Run(RestTlsOptions? server, CtlOptions client, ImmutableArray<string>.Builder notices)
     {
         if (server is not null)
         {
             _ = ServerTls.Read(server);
-            KeyFile("restapi", server.CertificateFile!, server.KeyFile, notices); // it was read
+            KeyFile("restapi", server.CertificateFile!, server.KeyFile, notices); // Read throws if it is null.
             if (server.VerifyClient == ClientVerification.Required && client.CertificateFile is null)
             {
                 notices.Add(
-                    "ctl.certfile: is not set, but restapi.verify_client is required: where the other members have the same "
-                        + "settings they do not answer this one, and haagentctl reaches none. When the leader fails, this node cannot "
-                        + "know who is ahead of it, and commits may be lost. Give this host a client certificate."
+                    "ctl.certfile: is not set, but restapi.verify_client is required: members with the same settings will reject requests from this node and from haagentctl. In a failover this node could not compare WAL positions, and commits could be lost. Configure a client certificate."
                 );
             }
         }
@@ -33,8 +32,7 @@ internal static class TlsFilesCheck
         )
         {
             notices.Add(
-                "ctl.cacert: is not set, nor is restapi.cafile, so any server at a member's address can get "
-                    + "the REST password in failsafe mode. Name the CA that signs the members' certificates."
+                "ctl.cacert: is not set, nor is restapi.cafile, so any server at a member's address can get the REST password in failsafe mode. Set it to the CA that signs the members' certificates."
             );
         }
 
@@ -43,9 +41,7 @@ internal static class TlsFilesCheck
             if (client.CaCertificateFile is null)
             {
                 notices.Add(
-                    "ctl.cacert: is not set, nor is restapi.cafile, but ctl.certfile is: another member is asked only if an authority "
-                        + "that this system trusts has signed its certificate. When the leader fails, this node cannot know whether one that is "
-                        + "not asked is ahead of it, and commits may be lost. Name the authority that signs the members' certificates."
+                    "ctl.cacert: is not set, nor is restapi.cafile, but ctl.certfile is: this node can reach only members whose certificates the system's trust store accepts. In a failover it could not compare WAL positions with the others, and commits could be lost. Set it to the CA that signs the members' certificates."
                 );
             }
 
@@ -66,7 +62,7 @@ internal static class TlsFilesCheck
         if (UnixFile.IsReadableByAll(path))
         {
             notices.Add(
-                $"{setting} = '{path}': every user of this machine can read the private key. Take that right away: chmod o-r."
+                $"{setting} = '{path}': every user of this machine can read the private key. Run chmod o-r on it."
             );
         }
     }

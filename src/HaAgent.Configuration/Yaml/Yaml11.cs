@@ -5,26 +5,28 @@ using YamlDotNet.Core;
 
 namespace HaAgent.Configuration.Yaml;
 
-/// <summary>Reads YAML 1.1 with the safe schema into JSON nodes; maps keep their order.</summary>
+/// <summary>Parses YAML 1.1 with the safe schema into JSON nodes, preserving the order of keys.</summary>
 /// <remarks>
-/// Dates, infinities and binary data, which JSON has not, stay text. Duplicate keys: the last wins. Anchors are
-/// copied where
-/// they are used. Works on the event stream: no reflection.
+/// Dates, infinities and binary data have no JSON type and remain strings. If a key is repeated, the last value
+/// applies. Each alias becomes a copy of its anchor. The parser uses YamlDotNet's event stream and needs no reflection.
 /// </remarks>
 public static class Yaml11
 {
-    /// <summary>
-    /// Deeper nesting and larger documents are refused: aliases can make a short text grow without bound.
-    /// </summary>
+    // These limits are needed because aliases can expand a short text exponentially.
     internal const int DeepestNesting = 60;
     internal const int MostNodes = 200_000;
     internal const int MostCharacters = 16 * 1024 * 1024;
 
-    /// <param name="text">One document; may be empty.</param>
-    /// <param name="source">File or variable name, for messages.</param>
-    /// <param name="onRepeatedKey">Gets a top-level key that occurs again, its earlier value and its new one.</param>
-    /// <returns>Null for an empty document and for <c>null</c>.</returns>
-    /// <exception cref="ConfigurationException">Malformed: the text names source, line and column.</exception>
+    /// <summary>Parses one YAML document.</summary>
+    /// <param name="text">The document, which may be empty.</param>
+    /// <param name="source">The name of the file or the environment variable, for error messages.</param>
+    /// <param name="onRepeatedKey">
+    /// Called with the key, the earlier value and the new value if a top-level key is repeated.
+    /// </param>
+    /// <returns>The root node; null for an empty document and for <c>null</c>.</returns>
+    /// <exception cref="ConfigurationException">
+    /// The YAML is malformed. The message contains the source, line and column.
+    /// </exception>
     public static JsonNode? Parse(
         string text,
         string source,
@@ -45,13 +47,13 @@ public static class Yaml11
         catch (Exception malformed)
             when (malformed is InvalidOperationException or ArgumentException or FormatException or OverflowException)
         {
-            // The parser gives up with these on some malformed texts, e.g. a list in brackets that is never closed.
+            // YamlDotNet throws these for some malformed input, such as an unclosed bracket.
             throw Malformed(source, events.Current?.End ?? Mark.Empty, "malformed YAML after this point.");
         }
     }
 
     /// <summary>
-    /// Control characters are never meant, and the parser would take some of them for the end of the text.
+    /// Rejects control characters. They are never intended, and YamlDotNet treats some of them as the end of the input.
     /// </summary>
     private static void RequirePrintable(string text, string source)
     {
@@ -81,7 +83,7 @@ public static class Yaml11
     private static string Sentence(string problem) =>
         (problem.Length == 0 ? "malformed YAML" : char.ToLowerInvariant(problem[0]) + problem[1..]).TrimEnd('.') + ".";
 
-    /// <summary>What YAML lets stand in a text as it is; a tab is not among it.</summary>
+    /// <summary>Returns whether YAML can represent the character without escaping. Tabs are excluded.</summary>
     internal static bool IsPrintable(Rune c) =>
         c.Value
             is (>= ' ' and <= '~')

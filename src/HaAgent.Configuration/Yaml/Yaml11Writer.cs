@@ -9,20 +9,23 @@ using YamlDotNet.Core.Events;
 namespace HaAgent.Configuration.Yaml;
 
 /// <summary>
-/// Writes JSON nodes as YAML 1.1, as PyYAML's <c>safe_dump</c> does: people compare and diff these texts.
+/// Writes JSON nodes as YAML 1.1 in the style of PyYAML's <c>safe_dump</c>, so that the output can be compared with
+/// Patroni's.
 /// </summary>
 /// <remarks>
-/// YamlDotNet's emitter sets the text; what is decided here is the order of keys and which strings need quotes. Strings that would read back
-/// as another type are quoted. A long text stays on its line: it can be copied from there, and the emitter loses a tab where it folds.
+/// YamlDotNet's emitter produces the text; this class determines the key order and the quoting. A string that would be
+/// parsed as another type is quoted. Long strings are never folded, because they are easier to copy from one line and
+/// the emitter drops a tab at a fold.
 /// </remarks>
 public static class Yaml11Writer
 {
-    /// <summary>Block style: one line per key and item; ends with a newline.</summary>
-    /// <param name="node">What to write.</param>
-    /// <param name="sortKeys">By code point; otherwise in their order.</param>
+    /// <summary>Returns the node in block style, with one line per key or item and a trailing newline.</summary>
+    /// <param name="sortKeys">Whether to sort keys by code point instead of preserving their order.</param>
     public static string Block(JsonNode? node, bool sortKeys = true) => Write(node, isFlow: false, sortKeys);
 
-    /// <summary>Flow style, such as <c>{clonefrom: true, nofailover: true}</c>; without a newline at the end.</summary>
+    /// <summary>
+    /// Returns the node in flow style, such as <c>{clonefrom: true, nofailover: true}</c>, without a trailing newline.
+    /// </summary>
     public static string Flow(JsonNode? node, bool sortKeys = true) =>
         Write(node, isFlow: true, sortKeys).TrimEnd('\n');
 
@@ -34,12 +37,13 @@ public static class Yaml11Writer
             new EmitterSettings(bestIndent: 2, bestWidth: int.MaxValue, isCanonical: false, maxSimpleKeyLength: 128)
         );
         emitter.Emit(new StreamStart());
-        emitter.Emit(new DocumentStart(null, null, isImplicit: true));
+        emitter.Emit(new DocumentStart(version: null, tags: null, isImplicit: true));
         Write(node, emitter, isFlow, sortKeys);
         emitter.Emit(new DocumentEnd(isImplicit: true));
         emitter.Emit(new StreamEnd());
 
-        // The emitter keeps some characters that disturb a terminal. They are in double quotes, which allow escapes.
+        // The emitter does not escape all characters that can affect a terminal. Strings with such characters are
+        // double-quoted, so they can be escaped here.
         return Escaped(text.ToString());
     }
 
@@ -99,11 +103,16 @@ public static class Yaml11Writer
     private static Scalar Text(string text) =>
         new(AnchorName.Empty, TagName.Empty, text, StyleOf(text), isPlainImplicit: true, isQuotedImplicit: true);
 
-    /// <summary>Plain where that reads back as text; where it does not fit the place, the emitter takes quotes.</summary>
-    private static ScalarStyle StyleOf(string text) =>
-        !text.EnumerateRunes().All(Yaml11.IsPrintable) || Escaped(text) != text ? ScalarStyle.DoubleQuoted
-        : YamlScalars.KindOf(text) == YamlScalarKind.Text ? ScalarStyle.Plain
-        : ScalarStyle.SingleQuoted;
+    /// <summary>Chooses the quoting. The emitter still quotes a plain string if the context requires it.</summary>
+    private static ScalarStyle StyleOf(string text)
+    {
+        if (!text.EnumerateRunes().All(Yaml11.IsPrintable) || Escaped(text) != text)
+        {
+            return ScalarStyle.DoubleQuoted;
+        }
+
+        return YamlScalars.KindOf(text) == YamlScalarKind.Text ? ScalarStyle.Plain : ScalarStyle.SingleQuoted;
+    }
 
     private static string ScalarText(JsonNode? node) =>
         node?.GetValueKind() switch
@@ -126,7 +135,7 @@ public static class Yaml11Writer
         {
             "inf" => ".inf",
             "-inf" => "-.inf",
-            // Without a point "1e+20" would read back as text.
+            // Without a decimal point, YAML 1.1 would parse "1e+20" as a string.
             _ => real.Contains('.', StringComparison.Ordinal)
                 ? real
                 : real.Replace("e", ".0e", StringComparison.Ordinal),

@@ -5,7 +5,7 @@ using YamlDotNet.Core.Events;
 
 namespace HaAgent.Configuration.Yaml;
 
-/// <summary>One pass over the events of one document.</summary>
+/// <summary>Builds the JSON tree of one YAML document in a single pass over the parser's events.</summary>
 internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNode?>? onRepeatedKey)
 {
     private readonly Dictionary<AnchorName, (JsonNode? Node, YamlScalarKind Kind)> _anchors = [];
@@ -58,7 +58,8 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         if (!anchor.IsEmpty)
         {
             _open.Remove(anchor);
-            _anchors[anchor] = read; // not copied here: nodes are never changed, and each alias gets its own copy
+            // No copy is needed here: nodes are never modified, and each alias gets its own copy.
+            _anchors[anchor] = read;
         }
 
         return read;
@@ -116,11 +117,11 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
             }
             else
             {
-                own.Add(new(YamlScalars.KeyText(key), value));
+                own.Add(KeyValuePair.Create(YamlScalars.KeyText(key), value));
             }
         }
 
-        // What is merged in comes first, so that the map's own keys win.
+        // Merged pairs come first, so that the map's explicit keys override them.
         var map = new JsonObject();
         foreach (var (key, value) in merged.Concat(own))
         {
@@ -135,7 +136,10 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         return map;
     }
 
-    /// <summary>The pairs of a <c>&lt;&lt;</c> key: a map, or a list of maps of which the earlier ones win.</summary>
+    /// <summary>
+    /// Returns the pairs of a <c>&lt;&lt;</c> merge key. Its value is a map, or a list of maps in which earlier maps
+    /// take precedence.
+    /// </summary>
     private static IEnumerable<KeyValuePair<string, JsonNode?>> Merged(JsonNode? value, ParsingEvent at) =>
         value switch
         {
@@ -152,13 +156,13 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
             throw new SemanticErrorException(
                 alias.Start,
                 alias.End,
-                $"alias '*{alias.Value}' stands inside its own " + "anchor."
+                $"alias '*{alias.Value}' is used inside its own anchor."
             );
         }
 
         if (!_anchors.TryGetValue(alias.Value, out var found))
         {
-            // The name is not shown: it is often an unquoted password.
+            // The name is not printed, because it is often an unquoted password.
             throw new SemanticErrorException(
                 alias.Start,
                 alias.End,
@@ -192,12 +196,12 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
             throw new SemanticErrorException(
                 at.Start,
                 at.End,
-                $"the document has more than {Yaml11.MostNodes} " + "values."
+                $"the document has more than {Yaml11.MostNodes} values."
             );
         }
     }
 
-    /// <summary>Applies the limits to the copy that an alias stands for, as if it were written out there.</summary>
+    /// <summary>Applies the size limits to an alias as if its content were written out in its place.</summary>
     private void CountCopy(JsonNode? node, int depth, AnchorAlias alias)
     {
         RequireDepth(depth, alias);

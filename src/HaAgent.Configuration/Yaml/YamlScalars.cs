@@ -8,7 +8,7 @@ using YamlDotNet.Core.Events;
 
 namespace HaAgent.Configuration.Yaml;
 
-/// <summary>What a plain text stands for in YAML 1.1.</summary>
+/// <summary>The type of a YAML 1.1 scalar.</summary>
 internal enum YamlScalarKind
 {
     NotScalar,
@@ -22,13 +22,13 @@ internal enum YamlScalarKind
     Value,
 }
 
-/// <summary>The scalars of YAML 1.1's safe schema (yaml.org/type), as PyYAML reads them.</summary>
+/// <summary>Parses the scalars of the YAML 1.1 safe schema (yaml.org/type) as PyYAML does.</summary>
 internal static partial class YamlScalars
 {
     /// <summary>Converting a number takes quadratic time. Python has the same limit.</summary>
     private const int MostDigits = 4300;
 
-    /// <summary>The type of a plain (unquoted) scalar.</summary>
+    /// <summary>Returns the type of a plain (unquoted) scalar.</summary>
     public static YamlScalarKind KindOf(string plain)
     {
         switch (plain)
@@ -44,16 +44,19 @@ internal static partial class YamlScalars
                 return YamlScalarKind.Bool;
         }
 
-        return !char.IsAsciiDigit(plain[0]) && plain[0] is not ('+' or '-' or '.') ? YamlScalarKind.Text
-            : RealForm().IsMatch(plain) ? YamlScalarKind.Real
-            : IntegerForm().IsMatch(plain) ? YamlScalarKind.Integer
-            : TimestampForm().IsMatch(plain) ? YamlScalarKind.Timestamp
-            : YamlScalarKind.Text;
+        return plain switch
+        {
+            [not ((>= '0' and <= '9') or '+' or '-' or '.'), ..] => YamlScalarKind.Text,
+            _ when RealForm().IsMatch(plain) => YamlScalarKind.Real,
+            _ when IntegerForm().IsMatch(plain) => YamlScalarKind.Integer,
+            _ when TimestampForm().IsMatch(plain) => YamlScalarKind.Timestamp,
+            _ => YamlScalarKind.Text,
+        };
     }
 
     public static (JsonNode? Node, YamlScalarKind Kind) Read(Scalar scalar)
     {
-        var isPlain = scalar.Tag.IsEmpty ? scalar.Style is ScalarStyle.Plain or ScalarStyle.Any : false;
+        var isPlain = scalar.Tag.IsEmpty && scalar.Style is ScalarStyle.Plain or ScalarStyle.Any;
         var kind = isPlain ? KindOf(scalar.Value) : YamlTags.KindOf(scalar);
         if (kind is YamlScalarKind.Integer or YamlScalarKind.Real && scalar.Value.Length > MostDigits)
         {
@@ -70,7 +73,7 @@ internal static partial class YamlScalars
         }
     }
 
-    /// <summary>A key as JSON spells it: <c>true</c>, <c>null</c>, <c>1</c>.</summary>
+    /// <summary>Converts a scalar key to a JSON property name, such as <c>true</c>, <c>null</c> or <c>1</c>.</summary>
     public static string KeyText(JsonNode? key) => key is null ? "null" : ValueParsers.Text(key) ?? "";
 
     private static JsonNode? ToJson(string text, YamlScalarKind kind) =>
@@ -101,6 +104,7 @@ internal static partial class YamlScalars
             _ when digits.StartsWith("0b", StringComparison.Ordinal) => InBase(digits[2..], 2),
             _ when digits.StartsWith("0x", StringComparison.Ordinal) => InBase(digits[2..], 16),
             _ when digits.StartsWith('0') => InBase(digits[1..], 8),
+            // YAML 1.1 has base-60 integers: 1:30 is 90.
             _ when digits.Contains(':', StringComparison.Ordinal) => digits
                 .Split(':')
                 .Aggregate(BigInteger.Zero, (total, part) => (total * 60) + InBase(part, 10)),

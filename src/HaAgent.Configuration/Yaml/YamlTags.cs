@@ -3,19 +3,17 @@ using YamlDotNet.Core.Events;
 
 namespace HaAgent.Configuration.Yaml;
 
-/// <summary>
-/// Explicit tags: those of the safe schema; any other is refused, as it asks for a type that is not ours to build.
-/// </summary>
+/// <summary>Interprets explicit YAML tags. Only the tags of the safe schema are accepted.</summary>
 internal static class YamlTags
 {
     private const string Prefix = "tag:yaml.org,2002:";
 
-    /// <summary>The type of a scalar that is quoted or tagged.</summary>
+    /// <summary>Returns the type of a quoted or tagged scalar.</summary>
     public static YamlScalarKind KindOf(Scalar scalar)
     {
         if (scalar.Tag.IsEmpty || scalar.Tag.IsNonSpecific)
         {
-            // A lone "!" asks for the usual reading, quoted or not.
+            // The non-specific tag "!" resolves the scalar as if it were plain, even if it is quoted.
             return scalar.Tag.IsEmpty ? YamlScalarKind.Text : YamlScalars.KindOf(scalar.Value);
         }
 
@@ -43,7 +41,7 @@ internal static class YamlTags
     private static string Name(NodeEvent node) =>
         node.Tag.Value.StartsWith("!!", StringComparison.Ordinal) ? Prefix + node.Tag.Value[2..] : node.Tag.Value;
 
-    /// <summary>The tag is not shown: it is often an unquoted password.</summary>
+    /// <summary>Creates the error without printing the tag, which is often an unquoted password.</summary>
     private static SemanticErrorException Unknown(NodeEvent node) =>
         new(node.Start, node.End, "unknown tag. Put a value that begins with ! in quotes.");
 }

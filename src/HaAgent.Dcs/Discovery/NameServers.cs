@@ -4,8 +4,8 @@ using DnsClient;
 
 namespace HaAgent.Dcs.Discovery;
 
-/// <summary>Looks SRV records up at the name servers of this host. The platform's resolver knows addresses only.</summary>
-/// <param name="servers">Null: those of <c>/etc/resolv.conf</c>, read for each question.</param>
+/// <summary>Queries DNS for SRV records, which the .NET resolver does not support.</summary>
+/// <param name="servers">The name servers to query. If null, <c>/etc/resolv.conf</c> is read for each query.</param>
 internal sealed class NameServers(ImmutableArray<IPEndPoint>? servers = null)
 {
     private const string ResolverFile = "/etc/resolv.conf";
@@ -13,9 +13,12 @@ internal sealed class NameServers(ImmutableArray<IPEndPoint>? servers = null)
     private const int Rounds = 2;
     private static readonly TimeSpan PerTry = TimeSpan.FromSeconds(1.5);
 
-    /// <returns>Where the records lead to, the most wanted first. Empty when the name has none: a definite answer.</returns>
-    /// <exception cref="IOException">No name server gave an answer: nothing is known.</exception>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <summary>Resolves the SRV records of <paramref name="name"/>.</summary>
+    /// <returns>
+    /// The targets, ordered by priority and weight. Empty if a name server confirms that there are none.
+    /// </returns>
+    /// <exception cref="IOException">No name server responded, so it is unknown whether records exist.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<ImmutableArray<DnsEndPoint>> FindAsync(string name, CancellationToken stop)
     {
         var asked = servers ?? Read(await File.ReadAllLinesAsync(ResolverFile, stop).ConfigureAwait(false));
@@ -35,23 +38,14 @@ internal sealed class NameServers(ImmutableArray<IPEndPoint>? servers = null)
                             or DnsHeaderResponseCode.NotExistentDomain
                     )
                     {
-                        // A record with the target "." says that the service does not exist.
-                        return
-                        [
-                            .. answer
-                                .Answers.SrvRecords()
-                                .Where(record => record.Target.Value != ".")
-                                .OrderBy(record => record.Priority)
-                                .ThenByDescending(record => record.Weight)
-                                .Select(record => new DnsEndPoint(record.Target.Value.TrimEnd('.'), record.Port)),
-                        ];
+                        return GetTargets(answer);
                     }
 
-                    problem = $"{server} answered: {answer.ErrorMessage}";
+                    problem = $"{server} returned an error: {answer.ErrorMessage}";
                 }
                 catch (Exception e) when (e is not OperationCanceledException)
                 {
-                    // Anybody may have sent the answer, and its content can make the library fail in many ways.
+                    // The response is untrusted input, and a malformed one can make DnsClient throw any exception.
                     stop.ThrowIfCancellationRequested();
                     problem = $"{server}: {(e.InnerException ?? e).Message}";
                 }
@@ -61,8 +55,13 @@ internal sealed class NameServers(ImmutableArray<IPEndPoint>? servers = null)
         throw new IOException($"no name server answered for {name} ({problem})");
     }
 
-    /// <summary>The servers that the file names; without any, a host asks itself.</summary>
-    /// <remarks>DnsClient reads it too, but misses a server with a blank or a comment behind its address, and all after it.</remarks>
+    /// <summary>
+    /// Returns the name servers in <c>resolv.conf</c>, or the loopback address if the file lists none.
+    /// </summary>
+    /// <remarks>
+    /// The parser of DnsClient is not used: it skips an address that is followed by a space or a comment, and all
+    /// addresses after that one.
+    /// </remarks>
     internal static ImmutableArray<IPEndPoint> Read(IEnumerable<string> resolverFile)
     {
         var found = ImmutableArray.CreateBuilder<IPEndPoint>();
@@ -71,14 +70,24 @@ internal sealed class NameServers(ImmutableArray<IPEndPoint>? servers = null)
             var words = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
             if (words is ["nameserver", var address, ..] && IPAddress.TryParse(address, out var parsed))
             {
-                found.Add(new(parsed, Port));
+                found.Add(new IPEndPoint(parsed, Port));
             }
         }
 
-        return found.Count > 0 ? found.ToImmutable() : [new(IPAddress.Loopback, Port)];
+        return found.Count > 0 ? found.ToImmutable() : [new IPEndPoint(IPAddress.Loopback, Port)];
     }
 
-    /// <summary>Asks one server once. The methods above decide which server is asked next, and when.</summary>
+    private static ImmutableArray<DnsEndPoint> GetTargets(IDnsQueryResponse response) =>
+        [
+            .. response
+                .Answers.SrvRecords()
+                .Where(record => record.Target.Value != ".") // The target "." means "no such service" (RFC 2782).
+                .OrderBy(record => record.Priority)
+                .ThenByDescending(record => record.Weight)
+                .Select(record => new DnsEndPoint(record.Target.Value.TrimEnd('.'), record.Port)),
+        ];
+
+    /// <summary>Creates a client that queries one server once. <see cref="FindAsync"/> handles the retries.</summary>
     private static LookupClient Client(IPEndPoint server) =>
         new(
             new LookupClientOptions(server)

@@ -6,12 +6,13 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Discovery;
 
 /// <summary>
-/// The endpoint that stands for a domain. It answers no call. A caller comes here at the start, or when all members have failed. It then looks
-/// up the members, and the caller goes on to them.
+/// The channel of the placeholder endpoint <c>srv://domain</c>. Every call on this channel starts an SRV lookup and
+/// then fails, so that the caller retries on the discovered endpoints.
 /// </summary>
 /// <remarks>
-/// A renewal may come here as well. So the look-up runs in the background. A call waits for it only while no other endpoint is known, and for a
-/// second at most.
+/// The placeholder is used at startup and after all other endpoints have failed. Because the call may be a lease
+/// renewal, the lookup runs in the background. A call waits for the lookup only if no other endpoint is known, and for
+/// at most one second.
 /// </remarks>
 internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints, TimeProvider clock, ILogger log)
     : IGrpcChannel
@@ -37,7 +38,7 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
         CancellationToken stop
     ) => GrpcReply<IWatchStream>.Failed(await LookUpAsync(call.Timeout, stop));
 
-    /// <summary>Nothing to close: the look-up ends by itself.</summary>
+    /// <summary>Does nothing. A running lookup has its own timeout.</summary>
     public void Dispose() { }
 
     private async Task<GrpcStatus> LookUpAsync(TimeSpan timeout, CancellationToken stop)
@@ -62,7 +63,10 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
         }
     }
 
-    /// <returns>The result, for the operator. It throws nothing, because nobody may be waiting for it.</returns>
+    /// <summary>Looks up the SRV records and adds their targets to the known endpoints.</summary>
+    /// <returns>
+    /// A message that describes the result. Errors are returned, not thrown, because the task may never be awaited.
+    /// </returns>
     private async Task<string> FindAsync()
     {
         using var deadline = new CancellationTokenSource(LookUpPatience, clock);
@@ -72,7 +76,7 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
             endpoints.Found(found);
             var names = string.Join(", ", found.Select(url => url.GetLeftPart(UriPartial.Authority)));
             DiscoveryLog.Found(log, names);
-            return $"SRV records name {names}";
+            return $"SRV lookup found {names}";
         }
         catch (Exception e)
             when (e is IOException or FormatException or UnauthorizedAccessException or OperationCanceledException)
@@ -82,13 +86,13 @@ internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints
     }
 }
 
-/// <summary>What discovery says: events 3210 to 3219.</summary>
+/// <summary>Log messages of SRV discovery (event IDs 3210 to 3219).</summary>
 internal static partial class DiscoveryLog
 {
     [LoggerMessage(
         EventId = 3210,
         Level = LogLevel.Information,
-        Message = "etcd as its SRV records name it: {Endpoints}"
+        Message = "Discovered etcd endpoints from SRV records: {Endpoints}"
     )]
     public static partial void Found(ILogger log, string endpoints);
 }

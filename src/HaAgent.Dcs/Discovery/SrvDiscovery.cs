@@ -5,18 +5,15 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Discovery;
 
-/// <summary>The members of an etcd as the SRV records of a domain name them.</summary>
+/// <summary>Finds the client URLs of an etcd cluster from the SRV records of a domain.</summary>
 internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimeProvider clock)
 {
-    /// <summary>Stands for the domain among the endpoints: <c>srv://example.org</c>.</summary>
-    public const string Scheme = "srv";
-
     private const string ServerPrefix = "etcd-server";
     private const string TlsSuffix = "-ssl";
-    private const int LongestList = 1 << 20; // bytes; a list of members has some hundreds
+    private const int LongestList = 1 << 20; // A member list is normally a few hundred bytes.
     private static readonly TimeSpan MembersPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>The first name with records is used. Names that end in <c>-ssl</c> are for TLS.</summary>
+    /// <summary>The service names, in lookup order. The first name that has records is used.</summary>
     private static readonly string[] Services =
     [
         "etcd-client-ssl",
@@ -27,19 +24,21 @@ internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimePro
         "etcd-server",
     ];
 
+    /// <summary>Returns the client URLs of the etcd members.</summary>
     /// <remarks>
-    /// Somebody who can forge DNS answers can hide the services with TLS and name his own host for the others. That host would get the password.
-    /// So where the section asks for TLS, only the services with TLS are used.
+    /// If the configuration requires TLS, only the <c>-ssl</c> services are used. Otherwise an attacker who can forge
+    /// DNS responses could hide those services and receive the password on a plaintext connection.
     /// </remarks>
-    /// <exception cref="IOException">Nothing was found, or it is not known whether there is something.</exception>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <exception cref="IOException">No records exist, or the lookup failed.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<ImmutableArray<Uri>> FindAsync(CancellationToken stop)
     {
         var domain = options.Endpoints[0].Host;
         var suffix = options.SrvSuffix is { } given ? "-" + given : "";
         foreach (var service in Services.Where(service => IsSecure(service) || !options.WantsTls))
         {
-            // A name server that fails ends the search: going on could choose the plain service of a cluster that speaks TLS.
+            // A DNS failure aborts the search. Continuing could select the plaintext service of a cluster that also
+            // offers TLS.
             var servers = await dns.FindAsync($"_{service}{suffix}._tcp.{domain}", stop).ConfigureAwait(false);
             var scheme = IsSecure(service) ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
             var found = servers
@@ -59,15 +58,16 @@ internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimePro
 
         throw new IOException(
             options.WantsTls
-                ? $"{domain} has no SRV record of an etcd with TLS, which {options.SectionName} asks for, such as _etcd-client-ssl{suffix}._tcp.{domain}"
-                : $"{domain} has no SRV record of etcd, such as _etcd-client{suffix}._tcp.{domain}"
+                ? $"{domain} has no SRV record for etcd with TLS, which {options.SectionName} requires, such as _etcd-client-ssl{suffix}._tcp.{domain}"
+                : $"{domain} has no SRV record for etcd, such as _etcd-client{suffix}._tcp.{domain}"
         );
     }
 
     private static bool IsSecure(string service) => service.EndsWith(TlsSuffix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Records for servers name the ports on which the members of etcd talk to each other. These members then tell where they serve clients.
+    /// Asks the peers for the client URLs of all members. This is needed for the <c>etcd-server</c> records, which
+    /// contain peer ports, not client ports.
     /// </summary>
     private async Task<ImmutableArray<Uri>> ClientUrlsAsync(ImmutableArray<Uri> peers, CancellationToken stop)
     {
@@ -95,21 +95,21 @@ internal sealed class SrvDiscovery(EtcdOptions options, NameServers dns, TimePro
                     );
                 return [.. urls.Distinct()];
             }
-            catch (Exception e)
-                when (e
-                        is HttpRequestException
-                            or JsonException
-                            or InvalidOperationException
-                            or KeyNotFoundException
-                            or UriFormatException
-                            or OperationCanceledException
-                    && !stop.IsCancellationRequested
-                )
+            catch (Exception e) when (IsRequestFailure(e) && !stop.IsCancellationRequested)
             {
                 problem = $"{peer}: {e.Message}";
             }
         }
 
-        throw new IOException($"no etcd server tells where its clients are served ({problem})");
+        throw new IOException($"no etcd peer returned the client URLs of the members ({problem})");
     }
+
+    private static bool IsRequestFailure(Exception e) =>
+        e
+            is HttpRequestException
+                or JsonException
+                or InvalidOperationException
+                or KeyNotFoundException
+                or UriFormatException
+                or OperationCanceledException;
 }

@@ -1,9 +1,10 @@
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>How the time for an operation is divided among endpoints.</summary>
+/// <summary>Divides the time budget of an operation into attempts on the available endpoints.</summary>
 /// <remarks>
-/// 10 s: one endpoint gets 3 tries of 3.33 s; two get 2 tries of 2.5 s each; three get 3.33 s each; five get 2 s each. No try
-/// gets less than a second as long as the budget has one.
+/// With a budget of 10 s, one endpoint gets 3 attempts of 3.33 s, two endpoints get 2 attempts of 2.5 s each, three get
+/// one attempt of 3.33 s each, and five get one attempt of 2 s each. An attempt is shorter than one second only if the
+/// whole budget is.
 /// </remarks>
 internal readonly record struct AttemptPlan(int Attempts, TimeSpan Each)
 {

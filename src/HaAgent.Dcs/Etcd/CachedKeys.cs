@@ -7,10 +7,12 @@ namespace HaAgent.Dcs.Etcd;
 /// <param name="Revision">The newest revision in the cache.</param>
 internal sealed record CachedKeys(long Epoch, long Revision, ImmutableArray<StoredKey> Keys)
 {
-    /// <summary>Whether the answer to that read proves that etcd has lost data.</summary>
+    /// <summary>
+    /// Returns whether the cache is newer than the result of the read, which proves that etcd has lost data.
+    /// </summary>
     /// <remarks>
-    /// The global revision is not enough: <c>--bump-revision</c> and other users of a restored etcd raise it. A missing
-    /// key proves nothing, because it may have been deleted.
+    /// Comparing the global revision is not enough, because <c>--bump-revision</c> and other clients of a restored etcd
+    /// raise it. A missing key proves nothing, because the key may have been deleted.
     /// </remarks>
     public bool IsNewerThan(KeysRead read) =>
         read.Header.Revision < Revision

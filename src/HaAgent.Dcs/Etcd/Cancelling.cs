@@ -1,10 +1,10 @@
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Cancels a token without waiting for the callbacks of others.</summary>
 internal static class Cancelling
 {
     /// <summary>
-    /// On the thread pool, if there is no pump. On a pump it runs on the caller's thread, because everything of a pump stays on its thread.
+    /// Cancels the token. On an event loop, the callbacks run synchronously, because all work must stay on the loop
+    /// thread. Without a synchronization context they run on the thread pool, so that they cannot block the caller.
     /// </summary>
     public static Task CancelOnPumpOrPoolAsync(this CancellationTokenSource source)
     {

@@ -2,13 +2,13 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>What the store's client says: events 3100 to 3199, of users 3220 to 3229 and 3260.</summary>
+/// <summary>Log messages of the etcd client (event IDs 3100 to 3199; authentication: 3220 to 3229 and 3260).</summary>
 internal static partial class DcsLog
 {
     [LoggerMessage(
         EventId = 3100,
         Level = LogLevel.Warning,
-        Message = "Leaving etcd endpoint {Endpoint} for {Next}: {Status}"
+        Message = "Switching from etcd endpoint {Endpoint} to {Next}: {Status}"
     )]
     public static partial void EndpointLeft(ILogger log, string endpoint, string next, string status);
 
@@ -22,21 +22,25 @@ internal static partial class DcsLog
     [LoggerMessage(
         EventId = 3102,
         Level = LogLevel.Warning,
-        Message = "The watch of {Prefix} at {Endpoint} ended: {Status}"
+        Message = "The watch on {Prefix} at {Endpoint} ended: {Status}"
     )]
     public static partial void WatchEnded(ILogger log, string prefix, string endpoint, string status);
 
     [LoggerMessage(
         EventId = 3103,
         Level = LogLevel.Critical,
-        Message = "The watch of {Prefix} broke by a mistake of ours"
+        Message = "The watch on {Prefix} failed because of an internal error"
     )]
     public static partial void WatchBroken(ILogger log, Exception fault, string prefix);
 
-    [LoggerMessage(EventId = 3110, Level = LogLevel.Information, Message = "New lease {Lease:x}, {Ttl} s")]
+    [LoggerMessage(
+        EventId = 3110,
+        Level = LogLevel.Information,
+        Message = "etcd granted lease {Lease:x} with a TTL of {Ttl} s"
+    )]
     public static partial void LeaseGranted(ILogger log, long lease, double ttl);
 
-    [LoggerMessage(EventId = 3111, Level = LogLevel.Warning, Message = "Lease {Lease:x} does not exist any more")]
+    [LoggerMessage(EventId = 3111, Level = LogLevel.Warning, Message = "Lease {Lease:x} no longer exists in etcd")]
     public static partial void LeaseGone(ILogger log, long lease);
 
     [LoggerMessage(
@@ -52,7 +56,7 @@ internal static partial class DcsLog
     [LoggerMessage(
         EventId = 3121,
         Level = LogLevel.Warning,
-        Message = "The watch of {Prefix} at {Endpoint} showed nothing current and did not end when told to (it was {Phase}): beginning a new one"
+        Message = "The watch on {Prefix} at {Endpoint} is stale and did not stop when canceled (phase: {Phase}); starting a new watch"
     )]
     public static partial void WatchLeftBehind(ILogger log, string prefix, string endpoint, string phase);
 
@@ -62,22 +66,21 @@ internal static partial class DcsLog
     [LoggerMessage(
         EventId = 3220,
         Level = LogLevel.Information,
-        Message = "etcd accepts the user {User} of the reloaded configuration"
+        Message = "etcd accepted the credentials of user {User} from the reloaded configuration"
     )]
     public static partial void UserTaken(ILogger log, string user);
 
     [LoggerMessage(
         EventId = 3221,
         Level = LogLevel.Warning,
-        Message = "etcd does not let the user {User} in with the password of the reloaded configuration yet; those from before are used on"
+        Message = "etcd rejected the credentials of user {User} from the reloaded configuration; the previous credentials stay in use until etcd accepts the new ones"
     )]
     public static partial void UserNotTaken(ILogger log, string user);
 
     [LoggerMessage(
         EventId = 3260,
         Level = LogLevel.Warning,
-        Message = "etcd lets the user {User} of the reloaded configuration in, but not to the cluster's keys yet ({Status}): "
-            + "give it the role of the user from before, who is used on"
+        Message = "etcd user {User} from the reloaded configuration cannot access the cluster's keys ({Status}); the previous user stays in use until you grant the new user the same role"
     )]
     public static partial void UserMayNotLead(ILogger log, string user, string status);
 }

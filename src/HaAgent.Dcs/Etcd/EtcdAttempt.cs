@@ -2,15 +2,15 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>One try on one endpoint. All requests of the try share its deadline.</summary>
+/// <summary>One attempt of an operation on one endpoint. All requests of the attempt share the deadline.</summary>
 internal readonly record struct EtcdAttempt(EtcdEndpoint Endpoint, Instant Deadline);
 
-/// <summary>How much an operation is repeated.</summary>
+/// <summary>Whether a failed operation is retried.</summary>
 internal enum EtcdEffort
 {
-    /// <summary>One endpoint, one try. If the endpoint fails, the next operation uses another one.</summary>
+    /// <summary>Make one attempt. If the endpoint fails, the next operation uses another endpoint.</summary>
     Once,
 
-    /// <summary>Tries one endpoint after the other, again and again, until the time is up.</summary>
+    /// <summary>Retry on each endpoint in rotation until the deadline.</summary>
     UntilDeadline,
 }

@@ -3,12 +3,14 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>PEM files named in the configuration.</summary>
+/// <summary>Loads the PEM files that the etcd section of the configuration refers to.</summary>
 internal static class EtcdCertificates
 {
     private const long MaxBytes = 16 << 20;
 
-    /// <summary>The authorities to trust; null when none are given.</summary>
+    /// <summary>
+    /// Loads the trusted CA certificates. Returns null if the setting <paramref name="name"/> is not set.
+    /// </summary>
     public static X509Certificate2Collection? Authorities(EtcdOptionsReader settings, string name)
     {
         if (settings.Text(name) is not { } path)
@@ -19,15 +21,20 @@ internal static class EtcdCertificates
         var authorities = Load(settings, name, path);
         return authorities.Count > 0
             ? authorities
-            : throw settings.Bad(name, "holds no PEM certificate (-----BEGIN CERTIFICATE-----).");
+            : throw settings.Bad(name, "contains no PEM certificate (-----BEGIN CERTIFICATE-----).");
     }
 
-    /// <summary>The certificate to show, with its key: from <c>key</c>, or from the same file.</summary>
+    /// <summary>
+    /// Loads the client certificate with its private key, which is in the <c>key</c> file or else in the <c>cert</c>
+    /// file. Returns null if <c>cert</c> is not set.
+    /// </summary>
     public static X509Certificate2? Client(EtcdOptionsReader settings)
     {
         if (settings.Text("cert") is not { } path)
         {
-            return settings.Text("key") is null ? null : throw settings.Bad("key", "is of no use without cert.");
+            return settings.Text("key") is null
+                ? null
+                : throw settings.Bad("key", "has no effect without cert. Set both.");
         }
 
         var keySetting = settings.Text("key") is null ? "cert" : "key";
@@ -44,7 +51,9 @@ internal static class EtcdCertificates
         }
     }
 
-    /// <summary>The intermediates that follow the certificate in its file.</summary>
+    /// <summary>
+    /// Loads the intermediate certificates that follow the client certificate in the <c>cert</c> file.
+    /// </summary>
     public static X509Certificate2Collection? Chain(EtcdOptionsReader settings)
     {
         if (settings.Text("cert") is not { } path)
@@ -80,7 +89,7 @@ internal static class EtcdCertificates
     {
         try
         {
-            // FIFOs and devices have length zero, and reading them might never end.
+            // Reading a FIFO or a device could block forever. Both report a length of zero.
             var file = (FileInfo?)File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path);
             return file.Length is > 0 and <= MaxBytes
                 ? File.ReadAllText(path)

@@ -8,10 +8,13 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Reads and writes of one cluster's keys, one request at a time: what a tool needs, and what <see cref="EtcdDcs"/> builds on.</summary>
+/// <summary>
+/// Reads and writes the keys of one cluster in etcd. <c>haagentctl</c> uses this class directly; the agent's DCS adds a
+/// lease and a watch to it.
+/// </summary>
 /// <remarks>
-/// No watch, no lease, nothing in the background. All reads are linearizable. Nothing is thrown for an expected failure;
-/// <see cref="OperationCanceledException"/> means that <c>stop</c> was signalled. Every call ends by its <c>notAfter</c>.
+/// The client does no background work, and all reads are linearizable. Every call returns by its deadline. Network and
+/// etcd errors are returned, not thrown; <see cref="OperationCanceledException"/> means that the caller canceled.
 /// </remarks>
 public sealed class EtcdClient : IDisposable
 {
@@ -27,15 +30,15 @@ public sealed class EtcdClient : IDisposable
         Connection = connection;
     }
 
-    /// <summary>What an operator should know of this store; empty if nothing.</summary>
+    /// <summary>Warnings about etcd for the operator, such as an outdated version.</summary>
     public IReadOnlyList<string> Notices => Connection.Notices.All;
 
-    /// <summary>What the last failed call was told, for the operator; empty if nothing failed yet.</summary>
+    /// <summary>The error message of the last failed call; empty if no call has failed.</summary>
     public string LastFailure => _lastFailure;
 
     internal EtcdConnection Connection { get; }
 
-    /// <summary>The whole cluster as it is now.</summary>
+    /// <summary>Reads all keys of the cluster.</summary>
     public async Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop)
     {
         var (reply, sentAt) = await ReadPrefixAsync(notAfter, stop);
@@ -44,7 +47,7 @@ public sealed class EtcdClient : IDisposable
             : new DcsReading.Silent(Fail(reply.Status));
     }
 
-    /// <summary>Creates a key that must not exist.</summary>
+    /// <summary>Creates a key, provided that it does not exist.</summary>
     public async Task<WriteOutcome> CreateAsync(
         DcsRecord record,
         string value,
@@ -52,7 +55,7 @@ public sealed class EtcdClient : IDisposable
         CancellationToken stop
     ) => (await CreateKeyAsync(record, value, notAfter, stop)).Outcome;
 
-    /// <summary>Writes a key; with <paramref name="expected"/> only if it has that version.</summary>
+    /// <summary>Writes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
     public async Task<WriteOutcome> WriteAsync(
         DcsRecord record,
         string value,
@@ -61,7 +64,7 @@ public sealed class EtcdClient : IDisposable
         CancellationToken stop
     ) => (await WriteKeyAsync(record, value, expected, notAfter, stop)).Outcome;
 
-    /// <summary>Deletes a key; with <paramref name="expected"/> only if it has that version.</summary>
+    /// <summary>Deletes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
     public async Task<WriteOutcome> DeleteAsync(
         DcsRecord record,
         DcsVersion? expected,
@@ -69,7 +72,7 @@ public sealed class EtcdClient : IDisposable
         CancellationToken stop
     ) => (await DeleteKeyAsync(record, expected, notAfter, stop)).Outcome;
 
-    /// <summary>Deletes everything the store holds of this cluster.</summary>
+    /// <summary>Deletes all keys of the cluster.</summary>
     public async Task<WriteOutcome> DeleteClusterAsync(Instant notAfter, CancellationToken stop)
     {
         var reply = await Connection.RunAsync(
@@ -100,14 +103,17 @@ public sealed class EtcdClient : IDisposable
         WriteAsync(
             record,
             EtcdTransactions.Create(_keys.PathOf(record), value, lease: 0),
-            // Anybody may have written an empty value, so reading it back does not tell whose claim it is.
+            // Reading back an empty value proves nothing, because another node may have written it.
             key => value.Length > 0 && key?.Value == value,
             notAfter,
             stop
         );
 
-    /// <summary>Claims the bootstrap. If the answer is lost, finds out who has the claim.</summary>
-    /// <param name="member">The own member key as stored.</param>
+    /// <summary>
+    /// Creates the <c>initialize</c> key to claim the bootstrap. If the reply is lost, reads the keys to find out
+    /// whether this node's claim succeeded.
+    /// </summary>
+    /// <param name="member">This node's member key, as currently stored.</param>
     internal async Task<EtcdWrite> ClaimAsync(NodeName self, StoredKey member, Instant notAfter, CancellationToken stop)
     {
         var transaction = EtcdTransactions.Claim(_keys.PathOf(DcsRecord.Initialize), _keys.MemberPath(self), member);
@@ -126,8 +132,10 @@ public sealed class EtcdClient : IDisposable
         var keys = Stored(range).ToDictionary(key => key.Name, StringComparer.Ordinal);
         var claim = keys.GetValueOrDefault(DcsKeys.Initialize);
         var own = keys.GetValueOrDefault(DcsKeys.Member(self));
+
+        // The claim transaction also rewrites this node's member key, so both keys have the same revision.
         return claim is { Value: "" } && claim.ModRevision == own?.ModRevision
-            ? new(WriteOutcome.Written, range.Header.Revision, claim)
+            ? new EtcdWrite(WriteOutcome.Written, range.Header.Revision, claim)
             : write;
     }
 
@@ -164,8 +172,11 @@ public sealed class EtcdClient : IDisposable
             stop
         );
 
-    /// <summary>Writes or deletes a key that has this version, as the leader of this <paramref name="term"/>.</summary>
-    /// <param name="value">Null: delete the key.</param>
+    /// <summary>
+    /// Writes or deletes a key, provided that the key has the expected version and this node has held the leader lock
+    /// without interruption since <paramref name="term"/> began.
+    /// </summary>
+    /// <param name="value">The new value, or null to delete the key.</param>
     internal Task<EtcdWrite> WriteKeyWhileLeadingAsync(
         NodeName self,
         LeaderTerm term,
@@ -190,8 +201,10 @@ public sealed class EtcdClient : IDisposable
             stop
         );
 
-    /// <summary>One transaction; a lost reply is read back.</summary>
-    /// <param name="isDone">Does the key, read later, prove that the write had its effect?</param>
+    /// <summary>
+    /// Runs a transaction on one key. If the reply is lost, reads the key back to determine the outcome.
+    /// </summary>
+    /// <param name="isDone">Returns whether the key, as read afterward, proves that the write was applied.</param>
     internal async Task<EtcdWrite> TransactAsync(
         EtcdPath path,
         string key,
@@ -227,7 +240,7 @@ public sealed class EtcdClient : IDisposable
         Fail(reply.Status);
         return EtcdErrors.Meaning(reply.Status) switch
         {
-            EtcdMeaning.LeaseNotFound => new(WriteOutcome.Refused, 0, null),
+            EtcdMeaning.LeaseNotFound => new EtcdWrite(WriteOutcome.Refused, Revision: 0, Key: null),
             EtcdMeaning.AnotherEndpoint or EtcdMeaning.Again => await ReadBackAsync(path, key, isDone, notAfter, stop),
             _ => reply.Status.Code is StatusCode.PermissionDenied or StatusCode.ResourceExhausted
                 ? EtcdWrite.Denied
@@ -235,7 +248,7 @@ public sealed class EtcdClient : IDisposable
         };
     }
 
-    /// <summary>What a status means for those who wait for an answer; the text is kept for the operator.</summary>
+    /// <summary>Stores the status as <see cref="LastFailure"/> and converts it to a <see cref="DcsFailure"/>.</summary>
     internal DcsFailure Fail(GrpcStatus status)
     {
         _lastFailure = status.ToString();
@@ -282,7 +295,8 @@ public sealed class EtcdClient : IDisposable
         CancellationToken stop
     )
     {
-        // Races and the promise of commits depend on these two records, so their writes are repeated. The others are written again later anyway.
+        // Bootstrap and synchronous replication depend on these two keys, so their writes are retried. The other keys
+        // are written again later anyway.
         var effort = record is DcsRecord.Initialize or DcsRecord.Sync ? EtcdEffort.UntilDeadline : EtcdEffort.Once;
         return TransactAsync(EtcdPath.Bulk, _keys.PathOf(record), transaction, effort, isDone, notAfter, stop);
     }
@@ -307,8 +321,8 @@ public sealed class EtcdClient : IDisposable
             return EtcdWrite.Unknown;
         }
 
-        // A key that is not there yet proves nothing: the request may still arrive.
+        // If the write is not visible, the outcome is still unknown: the request may reach etcd later.
         var found = range.Kvs.Count > 0 ? EtcdTransactions.Stored(range.Kvs[0], _keys.Prefix) : null;
-        return isDone(found) ? new(WriteOutcome.Written, range.Header.Revision, found) : EtcdWrite.Unknown;
+        return isDone(found) ? new EtcdWrite(WriteOutcome.Written, range.Header.Revision, found) : EtcdWrite.Unknown;
     }
 }

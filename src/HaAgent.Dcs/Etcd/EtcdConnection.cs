@@ -6,10 +6,13 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Calls to the members of etcd. Decides which endpoint is asked, for how long, with which token, and which answers are believed.</summary>
+/// <summary>
+/// Sends requests to an etcd cluster. Handles endpoint selection, timeouts, retries and authentication, and rejects
+/// responses from members with a stale Raft term.
+/// </summary>
 internal sealed class EtcdConnection : IDisposable
 {
-    /// <summary>An endpoint that had less time than this to answer is not blamed for its silence.</summary>
+    /// <summary>A timeout shorter than this does not count as a failure of the endpoint.</summary>
     private static readonly TimeSpan FairTry = TimeSpan.FromSeconds(0.9);
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(0.1);
@@ -23,7 +26,8 @@ internal sealed class EtcdConnection : IDisposable
     private readonly SrvChannel? _discovery;
     private volatile EtcdTiming _timing;
 
-    /// <param name="connect">What carries gRPC to an address; null: a channel of Grpc.Net.Client.</param>
+    /// <summary>Creates the connection. No request is sent yet.</summary>
+    /// <param name="connect">Creates the gRPC channel for an address. If null, Grpc.Net.Client is used.</param>
     public EtcdConnection(
         EtcdOptions options,
         EtcdTiming timing,
@@ -38,13 +42,14 @@ internal sealed class EtcdConnection : IDisposable
         _clock = clock;
         _random = random;
         _log = log;
-        Notices = new(log);
-        Login = new(options.User, options.SectionName, Notices, log);
-        Endpoints = new(options.Endpoints, connect ?? Connect, random);
-        _discovery =
-            options.Endpoints[0].Scheme == SrvDiscovery.Scheme
-                ? new(new(options, new(options.NameServers), clock), Endpoints, clock, log)
-                : null;
+        Notices = new EtcdNotices(log);
+        Login = new EtcdLogin(options.User, options.SectionName, Notices, log);
+        Endpoints = new EtcdEndpoints(options.Endpoints, connect ?? Connect, random);
+        if (options.Endpoints[0].Scheme == EtcdOptions.SrvScheme)
+        {
+            var discovery = new SrvDiscovery(options, new NameServers(options.NameServers), clock);
+            _discovery = new SrvChannel(discovery, Endpoints, clock, log);
+        }
     }
 
     public EtcdEndpoints Endpoints { get; }
@@ -58,26 +63,31 @@ internal sealed class EtcdConnection : IDisposable
         set => _timing = value;
     }
 
-    /// <summary>Set after all endpoints have failed, and after a change of the endpoint: the list of members may be out of date.</summary>
+    /// <summary>
+    /// Whether the member list needs a refresh. Set after an endpoint switch and after all endpoints have failed.
+    /// </summary>
     public bool MembersMayHaveChanged { get; set; } = true;
 
-    /// <summary>Ask the cluster for its members; not behind proxies.</summary>
+    /// <summary>Whether the endpoints are updated from etcd's member list. False if etcd is behind a proxy.</summary>
     public bool Discovers => _options.DiscoverMembers;
 
     /// <inheritdoc cref="EtcdOptions.Allows"/>
     public bool Allows(Uri url) => _options.Allows(url);
 
-    /// <summary>The user, and the token that etcd gave for it.</summary>
+    /// <summary>The etcd credentials and the current auth token.</summary>
     public EtcdLogin Login { get; }
 
     public Instant Now => Instant.Now(_clock);
 
-    /// <summary>How long one try may take at present.</summary>
+    /// <summary>The timeout of one attempt, given <c>retry_timeout</c> and the current number of endpoints.</summary>
     public TimeSpan TryTime => AttemptPlan.For(_timing.RetryTimeout, Endpoints.Count).Each;
 
-    /// <summary>Repeats <paramref name="attempt"/> until it has a definite answer or the time is up.</summary>
-    /// <returns>The attempt's answer, or the last status: one that proves a loss, or one that tells nothing.</returns>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
+    /// <summary>
+    /// Runs an operation, and retries it as the retry mode allows until it has a definite result or the deadline
+    /// passes.
+    /// </summary>
+    /// <returns>The definite result, or else the failure of the last attempt.</returns>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<GrpcReply<T>> RunAsync<T>(
         EtcdPath path,
         EtcdEffort effort,
@@ -87,7 +97,7 @@ internal sealed class EtcdConnection : IDisposable
     )
         where T : class
     {
-        var last = GrpcReply<T>.Failed(GrpcStatus.TimedOut("no time was left to ask"));
+        var last = GrpcReply<T>.Failed(GrpcStatus.TimedOut("the deadline passed before a request could be sent"));
         var pause = FirstPause;
         while (true)
         {
@@ -133,7 +143,7 @@ internal sealed class EtcdConnection : IDisposable
         }
     }
 
-    /// <summary>One attempt. If the token is not valid, it gets a new one and tries once more.</summary>
+    /// <summary>Runs one attempt. If etcd rejects the auth token, logs in and runs the operation once more.</summary>
     public async Task<GrpcReply<T>> AuthenticatedAsync<T>(
         EtcdPath path,
         Func<EtcdAttempt, Task<GrpcReply<T>>> attempt,
@@ -160,31 +170,32 @@ internal sealed class EtcdConnection : IDisposable
                 Login.NoteRefusal(reply.Status);
             }
 
-            return reply; // with a certificate the user cannot change; the same code also means that etcd has just changed its users
+            // There is no password to log in with. With a client certificate this is not reported as a configuration
+            // error, because etcd returns the same status code right after a change to its users.
+            return reply;
         }
 
         var status = await Login.AuthenticateAsync(LoginAt(path, current, stop));
         return status.IsOk ? await attempt(current) : GrpcReply<T>.Failed(status);
     }
 
-    /// <summary>How to log in within an attempt.</summary>
-    public LoginCalls LoginAt(EtcdPath path, EtcdAttempt attempt, CancellationToken stop) =>
-        new(
-            request => CallAsync(path, EtcdMethods.Authenticate, request, attempt, token: null, stop),
-            async token =>
-                (
-                    await CallAsync(
-                        path,
-                        EtcdMethods.Txn,
-                        EtcdTransactions.NameLeader(_options.Keys),
-                        attempt,
-                        token,
-                        stop
-                    )
-                ).Status
-        );
+    /// <summary>Returns the requests that a login needs, bound to the endpoint and deadline of an attempt.</summary>
+    public LoginCalls LoginAt(EtcdPath path, EtcdAttempt attempt, CancellationToken stop)
+    {
+        return new LoginCalls(AuthenticateAsync, CheckPermissionAsync);
 
-    /// <summary>One request within an attempt. An answer of a member that lags behind is a failure.</summary>
+        Task<GrpcReply<AuthenticateResponse>> AuthenticateAsync(AuthenticateRequest request) =>
+            CallAsync(path, EtcdMethods.Authenticate, request, attempt, token: null, stop);
+
+        async Task<GrpcStatus> CheckPermissionAsync(string token)
+        {
+            var probe = EtcdTransactions.NameLeader(_options.Keys);
+            var reply = await CallAsync(path, EtcdMethods.Txn, probe, attempt, token, stop);
+            return reply.Status;
+        }
+    }
+
+    /// <summary>Sends one request of an attempt. A response with a stale Raft term is returned as a failure.</summary>
     public Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
         EtcdPath path,
         GrpcMethod<TRequest, TResponse> method,
@@ -226,13 +237,15 @@ internal sealed class EtcdConnection : IDisposable
 
         RoundTrips.Add(hadTime - (attempt.Deadline - Now));
 
-        // A token from a lagging member does no harm, and the read that proves a restore needs one.
+        // Skip the term check for a login. A token from a lagging member is harmless, and the read that detects a
+        // restore of etcd needs a token.
         if (request is AuthenticateRequest)
         {
             return reply;
         }
 
-        return Guard.Judge(method.Header(answer), known, request is RangeRequest { Serializable: false }) is { } fault
+        var isLinearizableRead = request is RangeRequest { Serializable: false };
+        return Guard.Judge(method.Header(answer), known, isLinearizableRead) is { } fault
             ? GrpcReply<TResponse>.Failed(fault.From(attempt.Endpoint))
             : reply;
     }
@@ -253,7 +266,10 @@ internal sealed class EtcdConnection : IDisposable
         return reply.IsOk ? reply : GrpcReply<IWatchStream>.Failed(reply.Status.From(attempt.Endpoint));
     }
 
-    /// <summary>Changes to the next endpoint, if this one is still in use and had enough time to answer.</summary>
+    /// <summary>
+    /// Switches to the next endpoint, provided that the failed endpoint is still the current one and had enough time to
+    /// respond.
+    /// </summary>
     public void Leave(EtcdEndpoint endpoint, GrpcStatus status, TimeSpan hadTime)
     {
         if (!IsAtFault(status, hadTime))
@@ -261,7 +277,8 @@ internal sealed class EtcdConnection : IDisposable
             return;
         }
 
-        // A token names a Raft index. A restored etcd does not reject it, but waits until its log reaches that index.
+        // A token contains a Raft index. A restored etcd does not reject such a token, but blocks the request until its
+        // log reaches that index.
         Login.ForgetToken();
         if (Endpoints.Leave(endpoint))
         {
@@ -276,7 +293,7 @@ internal sealed class EtcdConnection : IDisposable
         status.Origin != GrpcOrigin.Deadline || hadTime >= FairTry;
 
     private static GrpcStatus Dropped(EtcdEndpoint endpoint) =>
-        GrpcStatus.Broken("the endpoint is not in use any more").From(endpoint);
+        GrpcStatus.Broken("the endpoint is no longer in use").From(endpoint);
 
     private TimeSpan Jitter()
     {
@@ -288,9 +305,9 @@ internal sealed class EtcdConnection : IDisposable
 
     private IGrpcChannel Connect(Uri address)
     {
-        if (address.Scheme == SrvDiscovery.Scheme)
+        if (address.Scheme == EtcdOptions.SrvScheme)
         {
-            return _discovery!; // made for such an address
+            return _discovery!; // The constructor creates it if the configured endpoint has this scheme.
         }
 
         var timeout = TryTime / 2;

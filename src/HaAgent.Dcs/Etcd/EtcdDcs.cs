@@ -8,11 +8,11 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>etcd v3 as the store.</summary>
-/// <remarks>
-/// docs/adr/0016 says which part of the connection is ours and which is a library's. The spec of the DCS layout, sections 1 to 4, defines the
-/// rest.
-/// </remarks>
+/// <summary>
+/// The agent's DCS on etcd v3: a cache of the cluster's keys that a watch keeps current, one lease, and the leader
+/// lock.
+/// </summary>
+/// <remarks>See docs/etcd.md and docs/adr/0016-etcd-over-grpc-net-client.md.</remarks>
 public sealed class EtcdDcs : IDcs, INameLeases
 {
     private readonly EtcdOptions _options;
@@ -34,43 +34,47 @@ public sealed class EtcdDcs : IDcs, INameLeases
         _self = options.Self;
         _clock = clock;
         _connection = connection;
-        _client = new(options, connection);
-        _cache = new(_self);
-        _lease = new(_connection, log);
-        _picture = new(_connection, _cache, _keys);
-        _leader = new(_client, _lease, _picture, _cache, _keys, _self, log);
-        _watch = new(_client, _picture, _cache, _keys, clock, log);
+        _client = new EtcdClient(options, connection);
+        _cache = new KeyCache(_self);
+        _lease = new EtcdLease(_connection, log);
+        _picture = new EtcdPicture(_connection, _cache, _keys);
+        _leader = new EtcdLeaderLock(_client, _lease, _picture, options, log);
+        _watch = new EtcdWatch(_client, _picture, clock, log);
         _cache.Changed += change => Changed?.Invoke(change);
         _watch.Changed += change => Changed?.Invoke(change);
     }
 
     public event Action<DcsChange>? Changed;
 
-    /// <summary>Raised with the lease's id before this process attaches its member key to it. Must not block.</summary>
+    /// <summary>
+    /// Raised with the lease ID before this process attaches its member key to that lease. Handlers must not block.
+    /// </summary>
     public event Action<long>? WritingMemberKey;
 
     public DcsReading Latest => _watch.Latest;
 
     public IReadOnlyList<string> Notices => _client.Notices;
 
-    /// <summary>What the last failed call was told, for the operator; empty if nothing failed yet.</summary>
+    /// <summary>The error message of the last failed call; empty if no call has failed.</summary>
     public string LastFailure => _client.LastFailure;
 
-    /// <summary>The mistake in the settings, when etcd's last answer was that it does not accept our user or password; else null.</summary>
+    /// <summary>The configuration error if etcd last rejected the user name or password; otherwise null.</summary>
     public ConfigurationException? LoginRefused => _connection.Login.Refused;
 
-    /// <summary>Set while another agent may have the same name as this one: a leader key with the name may belong to that agent.</summary>
+    /// <inheritdoc/>
     public bool IsNameUnclear
     {
         get => _leader.IsNameUnclear;
         set => _leader.IsNameUnclear = value;
     }
 
-    /// <summary>How long etcd took to answer single requests since the start.</summary>
+    /// <summary>The round-trip times of all etcd requests since startup.</summary>
     public DelayHistogram RoundTrips => _connection.RoundTrips.All;
 
-    /// <summary>Starts watching at once; the first picture comes when etcd answers.</summary>
-    /// <param name="clock">Suspend-aware: deadlines of leases are counted by it.</param>
+    /// <summary>
+    /// Creates the DCS and starts the watch. <see cref="Latest"/> is unavailable until etcd first responds.
+    /// </summary>
+    /// <param name="clock">Measures lease deadlines, so it must keep counting while the host is suspended.</param>
     public static EtcdDcs Start(
         EtcdOptions options,
         EtcdTiming timing,
@@ -112,9 +116,11 @@ public sealed class EtcdDcs : IDcs, INameLeases
     public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) =>
         _client.ReadAsync(notAfter, stop);
 
-    /// <summary>Whether this cluster has keys that only etcd's old v2 protocol shows.</summary>
-    /// <remarks>The configured hosts may be only some of the members, and a member that does not serve the protocol does not know.</remarks>
-    /// <param name="patience">For each of two questions: which members there are, and whether they have such keys.</param>
+    /// <summary>Checks whether the cluster has keys in etcd's v2 key space, which v3 clients cannot see.</summary>
+    /// <param name="patience">The timeout for each step: listing the members, and querying them.</param>
+    /// <remarks>
+    /// All members are queried, not only the configured hosts, because only some members may serve the v2 API.
+    /// </remarks>
     public async Task<OldKeys> AskOldKeysAsync(TimeSpan patience, CancellationToken stop)
     {
         var asked = _connection.Endpoints.Current;
@@ -137,7 +143,7 @@ public sealed class EtcdDcs : IDcs, INameLeases
         );
         if (reply.Message is not { } list)
         {
-            return new OldKeys.Unclear($"etcd does not say who its members are: {reply.Status}");
+            return new OldKeys.Unclear($"could not get the etcd member list: {reply.Status}");
         }
 
         var said = await OldKeySpace.AskAsync(
@@ -148,22 +154,16 @@ public sealed class EtcdDcs : IDcs, INameLeases
             stop
         );
 
-        // Members may publish addresses that cannot be reached from here. The configured addresses can be reached, and they may name all members.
-        return
-            said is OldKeys.Unclear
-            && _connection.Discovers
-            && _options.Endpoints.Distinct().Count() >= list.Members.Count
-            && await OldKeySpace.AskAsync(
-                _options,
-                [.. _options.Endpoints.Distinct().Select(url => ImmutableArray.Create(url))],
-                patience,
-                _clock,
-                stop
-            )
-                is not OldKeys.Unclear
-                    and var clear
-            ? clear
-            : said;
+        // The advertised client URLs may be unreachable from this host. Fall back to the configured endpoints if there
+        // are enough of them to cover all members.
+        var configured = _options.Endpoints.Distinct().Select(url => ImmutableArray.Create(url)).ToImmutableArray();
+        if (said is not OldKeys.Unclear || !_connection.Discovers || configured.Length < list.Members.Count)
+        {
+            return said;
+        }
+
+        var fallback = await OldKeySpace.AskAsync(_options, configured, patience, _clock, stop);
+        return fallback is OldKeys.Unclear ? said : fallback;
     }
 
     public void Inherit(IEnumerable<long> leases) => _leader.Inherit(leases);
@@ -178,7 +178,9 @@ public sealed class EtcdDcs : IDcs, INameLeases
             notAfter,
             stop
         );
-        return reply.Message is { } answer ? new(TimeSpan.FromSeconds(answer.TTL), answer.Header.RaftTerm) : null;
+        return reply.Message is { } answer
+            ? new LeaseTimeToLive(TimeSpan.FromSeconds(answer.TTL), answer.Header.RaftTerm)
+            : null;
     }
 
     public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) =>
@@ -200,7 +202,8 @@ public sealed class EtcdDcs : IDcs, INameLeases
         var name = DcsKeys.Member(_self);
         var lease = await LeaseAsync(notAfter, stop);
 
-        // The record of another agent says where that agent answers. If we overwrote it, nobody could find that agent any more.
+        // The member key may belong to another agent with the same name. Overwriting the key would erase that agent's
+        // addresses.
         if (lease is null || IsNameUnclear)
         {
             return WriteOutcome.Unknown;
@@ -224,7 +227,7 @@ public sealed class EtcdDcs : IDcs, INameLeases
         );
         if (write.Outcome == WriteOutcome.Refused)
         {
-            // Only a lease that does not exist can refuse this write; the next call gets a new one.
+            // This write is refused only if the lease no longer exists. The next call gets a new lease.
             _lease.Forget(lease.Id);
         }
 
@@ -310,11 +313,14 @@ public sealed class EtcdDcs : IDcs, INameLeases
 
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
     {
-        _connection.Timing = new(ttl, loopWait, retryTimeout);
+        _connection.Timing = new EtcdTiming(ttl, loopWait, retryTimeout);
         _picture.JudgeAnew();
     }
 
-    /// <summary>Uses user and password of a reloaded configuration as soon as etcd accepts them. All other changes need a restart.</summary>
+    /// <summary>
+    /// Switches to the user name and password of a reloaded configuration as soon as etcd accepts them. All other etcd
+    /// settings need a restart.
+    /// </summary>
     public async Task UseAsync(EtcdOptions reloaded, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(reloaded);
@@ -331,11 +337,14 @@ public sealed class EtcdDcs : IDcs, INameLeases
         _client.Dispose();
     }
 
-    /// <summary>The own member key, if it is bound to our lease.</summary>
+    /// <summary>Returns this node's member key if it is attached to the current lease; otherwise null.</summary>
     private StoredKey? OwnMember() =>
         _cache.Find(DcsKeys.Member(_self)) is { } member && member.Lease == _lease.Current?.Id ? member : null;
 
-    /// <summary>The own lease, granted if there is none or its length has changed.</summary>
+    /// <summary>
+    /// Returns the current lease. Renews or replaces it first if there is none, <c>ttl</c> has changed, or etcd was
+    /// restored. Returns null if that fails.
+    /// </summary>
     private async Task<LeaseState?> LeaseAsync(Instant notAfter, CancellationToken stop)
     {
         if (

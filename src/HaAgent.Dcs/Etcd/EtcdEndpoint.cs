@@ -2,17 +2,20 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Which of an endpoint's two connections a call takes.</summary>
+/// <summary>Selects one of the two connections that the client keeps to each endpoint.</summary>
 internal enum EtcdPath
 {
-    /// <summary>Only for the lease and the leader key, so that no large answer and no burst of events delays them.</summary>
+    /// <summary>
+    /// Reserved for the lease and the leader key, so that large responses and bursts of watch events cannot delay a
+    /// renewal.
+    /// </summary>
     Lease,
 
     /// <summary>The watch and all other reads and writes.</summary>
     Bulk,
 }
 
-/// <summary>One server address, and its connections while there are any.</summary>
+/// <summary>The address of one etcd server and the gRPC channels to it, which are created on demand.</summary>
 internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect) : IDisposable
 {
     private readonly Lock _lock = new();
@@ -21,7 +24,7 @@ internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect)
 
     public Uri Address { get; } = address;
 
-    /// <summary>Null when the endpoint was dropped, as a removed member's is.</summary>
+    /// <summary>Returns the channel of the given kind, or null if this endpoint has been disposed.</summary>
     public IGrpcChannel? Channel(EtcdPath path)
     {
         lock (_lock)
@@ -30,8 +33,8 @@ internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect)
         }
     }
 
-    /// <summary>Drops a connection that does not answer, so that the next call does not wait on it again.</summary>
-    /// <param name="failed">The one that failed: one that was made since then is left alone.</param>
+    /// <summary>Closes a channel that has failed, so that the next call opens a new connection.</summary>
+    /// <param name="failed">The failed channel. If it has already been replaced, the replacement stays open.</param>
     public void Drop(IGrpcChannel failed)
     {
         lock (_lock)

@@ -3,7 +3,7 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>The endpoints that are known, and the one in use. Safe for concurrent use.</summary>
+/// <summary>The known etcd endpoints and the one that is currently in use. Thread-safe.</summary>
 internal sealed class EtcdEndpoints : IDisposable
 {
     private readonly Lock _lock = new();
@@ -26,7 +26,7 @@ internal sealed class EtcdEndpoints : IDisposable
         _current = Known(configured[0]);
     }
 
-    /// <summary>All calls use this endpoint first, until one of them finds that it does not work.</summary>
+    /// <summary>The endpoint that all calls use until one of them fails on it.</summary>
     public EtcdEndpoint Current
     {
         get
@@ -50,7 +50,7 @@ internal sealed class EtcdEndpoints : IDisposable
         }
     }
 
-    /// <summary>How many different servers there are, for dividing time among them.</summary>
+    /// <summary>The number of distinct etcd servers, which determines how a time budget is divided.</summary>
     public int Count
     {
         get
@@ -62,8 +62,8 @@ internal sealed class EtcdEndpoints : IDisposable
         }
     }
 
-    /// <summary>The endpoint in use, and a token that is cancelled when it is left.</summary>
-    public (EtcdEndpoint Endpoint, CancellationToken Left) Use()
+    /// <summary>Returns the current endpoint, and a token that is canceled on the switch to another endpoint.</summary>
+    public (EtcdEndpoint Endpoint, CancellationToken Switched) Use()
     {
         lock (_lock)
         {
@@ -71,8 +71,10 @@ internal sealed class EtcdEndpoints : IDisposable
         }
     }
 
-    /// <summary>Goes on to the next endpoint, unless somebody else already left this one.</summary>
-    /// <returns>True when another endpoint is in use now by this call.</returns>
+    /// <summary>
+    /// Switches to the next endpoint, provided that <paramref name="endpoint"/> is still the current one.
+    /// </summary>
+    /// <returns>Whether this call switched the endpoint.</returns>
     public bool Leave(EtcdEndpoint endpoint)
     {
         CancellationTokenSource left;
@@ -85,7 +87,7 @@ internal sealed class EtcdEndpoints : IDisposable
 
             _current = Known(_order[(_order.IndexOf(endpoint.Address) + 1) % _order.Length]);
             left = _left;
-            _left = new();
+            _left = new CancellationTokenSource();
         }
 
         left.Cancel();
@@ -93,10 +95,15 @@ internal sealed class EtcdEndpoints : IDisposable
         return true;
     }
 
-    /// <summary>Uses the members that etcd names. The configured endpoints stay as a last resort.</summary>
-    /// <param name="answered">The endpoint that gave the list. It works, so it keeps the address that is used here.</param>
+    /// <summary>
+    /// Replaces the endpoints with those in etcd's member list. The configured endpoints remain as a last resort.
+    /// </summary>
+    /// <param name="answered">
+    /// The endpoint that returned the list. Its address is known to work, so it is used instead of that member's
+    /// advertised URLs.
+    /// </param>
     /// <param name="others">The client URLs of the other members.</param>
-    /// <param name="members">How many members have a client URL.</param>
+    /// <param name="members">The number of members that have a client URL.</param>
     public void Learn(EtcdEndpoint answered, IEnumerable<Uri> others, int members)
     {
         lock (_lock)
@@ -111,7 +118,7 @@ internal sealed class EtcdEndpoints : IDisposable
             _members = Math.Max(1, members);
             if (!_order.Contains(_current.Address))
             {
-                // Calls that use it may finish. New calls do not use it any more.
+                // Keep the current endpoint open for the calls that use it, but put it last.
                 _order = _order.Add(_current.Address);
             }
 
@@ -124,8 +131,8 @@ internal sealed class EtcdEndpoints : IDisposable
     }
 
     /// <summary>
-    /// Changes to these endpoints, which the SRV records name. The endpoints from before come next, because records can be older than the list
-    /// that etcd gave. The domain itself stays as the last resort.
+    /// Puts the endpoints from the SRV records first. The previously known endpoints follow, because DNS may be less
+    /// current than etcd's member list. The <c>srv://</c> placeholder stays last.
     /// </summary>
     public void Found(ImmutableArray<Uri> members)
     {
@@ -157,7 +164,7 @@ internal sealed class EtcdEndpoints : IDisposable
     {
         if (!_known.TryGetValue(address, out var endpoint))
         {
-            endpoint = new(address, _connect);
+            endpoint = new EtcdEndpoint(address, _connect);
             _known.Add(address, endpoint);
         }
 

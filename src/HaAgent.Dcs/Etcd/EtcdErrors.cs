@@ -4,28 +4,38 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>What a status tells us to do.</summary>
+/// <summary>How the client must react to the status of a call.</summary>
 internal enum EtcdMeaning
 {
     Ok,
 
-    /// <summary>The lease that was named does not exist: the one status that proves a loss.</summary>
+    /// <summary>
+    /// The lease in the request does not exist. This is the only status that proves the loss of a lease.
+    /// </summary>
     LeaseNotFound,
 
-    /// <summary>This endpoint is silent, gone, slow, or behind the others. That proves nothing: ask another endpoint.</summary>
+    /// <summary>
+    /// The endpoint is unreachable, slow or lagging. The outcome is unknown; retry on another endpoint.
+    /// </summary>
     AnotherEndpoint,
 
-    /// <summary>It proves nothing, and the endpoint works: ask it again.</summary>
+    /// <summary>The endpoint works, but the result is inconclusive; retry on the same endpoint.</summary>
     Again,
 
-    /// <summary>The token is missing, too old or of an older auth revision.</summary>
+    /// <summary>The auth token is missing, has expired, or predates a change to etcd's users or roles.</summary>
     Authenticate,
 
-    /// <summary>The server refused for good (no space, not permitted, too large). It proves nothing about what is stored.</summary>
+    /// <summary>
+    /// The server rejected the request permanently, for example because it is out of space. This proves nothing about
+    /// the stored keys.
+    /// </summary>
     Refused,
 }
 
-/// <summary>The meaning depends on the code only, because the words differ between versions and languages of servers and proxies.</summary>
+/// <summary>
+/// Classifies the status of etcd calls. Message texts are never used, because they differ between versions of etcd and
+/// between proxies.
+/// </summary>
 internal static class EtcdErrors
 {
     public static EtcdMeaning Meaning(GrpcStatus status) =>
@@ -35,11 +45,12 @@ internal static class EtcdErrors
             { Origin: GrpcOrigin.Unconfirmed } => EtcdMeaning.Again,
             { Origin: not GrpcOrigin.Server } => EtcdMeaning.AnotherEndpoint,
 
-            // Among our requests, only those that name a lease can get this answer.
+            // Of the requests that this client sends, only those with a lease ID can return NotFound.
             { Code: StatusCode.NotFound } => EtcdMeaning.LeaseNotFound,
 
-            // "invalid auth token" is 16; "user name is empty" and "revision of auth store is old" are 3; "permission denied"
-            // is 7 and may come from a token that was given before the role was.
+            // etcd returns Unauthenticated for "invalid auth token", and InvalidArgument for "user name is empty" and
+            // "revision of auth store is old". PermissionDenied may mean that the token was issued before the role was
+            // granted.
             { Code: StatusCode.Unauthenticated or StatusCode.InvalidArgument or StatusCode.PermissionDenied } =>
                 EtcdMeaning.Authenticate,
 
@@ -51,7 +62,8 @@ internal static class EtcdErrors
                     or StatusCode.AlreadyExists
             } => EtcdMeaning.Refused,
 
-            // Unavailable, DeadlineExceeded (a member that lost its quorum or its leader), Unknown ("not a primary lessor"), ...
+            // This includes Unavailable, DeadlineExceeded (the member has lost its quorum or its leader) and Unknown
+            // ("not a primary lessor").
             _ => EtcdMeaning.AnotherEndpoint,
         };
 

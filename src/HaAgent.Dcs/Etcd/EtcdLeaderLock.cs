@@ -10,51 +10,60 @@ using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>The leader key: takes it, renews it, moves it to another lease, gives it up. One call at a time.</summary>
+/// <summary>
+/// Implements the leader lock as an etcd key attached to this process's lease. Calls must not overlap.
+/// </summary>
 /// <remarks>
-/// Every try first reads the store and does not rely on earlier tries. So if a reply was lost, the next try finds the effect: the own name on
-/// the own lease, which only this process can have written.
+/// Every attempt checks the key in etcd and does not rely on earlier attempts. If a reply is lost, the next attempt
+/// therefore finds the result: this node's name on this process's lease, which no other process can have written.
 /// </remarks>
 internal sealed class EtcdLeaderLock(
     EtcdClient client,
     EtcdLease lease,
     EtcdPicture picture,
-    KeyCache cache,
-    DcsKeys keys,
-    NodeName self,
+    EtcdOptions options,
     ILogger log
 )
 {
-    /// <summary>A lease that is younger than this is not renewed before a race.</summary>
+    /// <summary>A lease that was renewed this recently is not renewed again before the lock is acquired.</summary>
     private static readonly TimeSpan YoungLease = TimeSpan.FromSeconds(1);
 
     private readonly EtcdConnection _connection = client.Connection;
+    private readonly KeyCache _cache = picture.Cache;
+    private readonly DcsKeys _keys = options.Keys;
+    private readonly NodeName _self = options.Self;
 
-    /// <summary>Create revision of the key that this process holds; null when it holds none that it knows of.</summary>
+    /// <summary>
+    /// The create revision of the leader key while this process is known to hold the lock; otherwise null.
+    /// </summary>
     private long? _createRevision;
 
-    /// <summary>Leases to which this process has bound the key, or has tried to.</summary>
+    /// <summary>The leases to which this process has attached the leader key, or has tried to.</summary>
     private readonly HashSet<long> _ownLeases = [];
 
-    /// <summary>The store has told this process at least once that it holds the key. So there is no key of a predecessor left to take over.</summary>
+    /// <summary>
+    /// Whether this process has ever held the lock. If so, no key of an earlier agent process remains to be taken over.
+    /// </summary>
     private bool _hasHeld;
 
-    /// <summary>The <see cref="TermGuard.Epoch"/> in which this process last held the key.</summary>
+    /// <summary>The <see cref="TermGuard.Epoch"/> in which this process last held the lock.</summary>
     private long _heldInEpoch;
 
     private volatile bool _isNameUnclear;
 
-    /// <summary>The leases of earlier agents of this node; null if the name was not checked.</summary>
+    /// <summary>The leases of this node's earlier agent processes; null until the name check has finished.</summary>
     private volatile long[]? _inherited;
 
     private volatile LeaderTerm? _term;
 
-    /// <summary>The leader key as this process last found it in its own hands; null: it does not hold it, as far as it knows.</summary>
+    /// <summary>
+    /// Identifies the leader key as last confirmed; null if this process is not known to hold the lock.
+    /// </summary>
     public LeaderTerm? Term => _term;
 
     /// <summary>
-    /// Another agent may have the same name. Then this process does not take over a key with that name from an unknown lease, which may belong
-    /// to the other agent.
+    /// Whether another agent may be using this node's name. If so, a leader key with this name on an unknown lease is
+    /// left alone, because it may belong to that agent.
     /// </summary>
     public bool IsNameUnclear
     {
@@ -73,41 +82,49 @@ internal sealed class EtcdLeaderLock(
     {
         var (status, failsafe) = (Seen(DcsRecord.Status), Seen(DcsRecord.Failsafe));
         return PutAnewAsync(
-            id => EtcdTransactions.Acquire(keys.LeaderPath, self.Value, id, status, failsafe),
+            id => EtcdTransactions.Acquire(_keys.LeaderPath, _self.Value, id, status, failsafe),
             notAfter,
             stop
         );
 
         (string, long) Seen(DcsRecord record) =>
-            (keys.PathOf(record), cache.Find(DcsKeys.NameOf(record))?.ModRevision ?? 0);
+            (_keys.PathOf(record), _cache.Find(DcsKeys.NameOf(record))?.ModRevision ?? 0);
     }
 
     public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) =>
-        PutAnewAsync(id => EtcdTransactions.Set(keys.LeaderPath, self.Value, id), notAfter, stop);
+        PutAnewAsync(id => EtcdTransactions.Set(_keys.LeaderPath, _self.Value, id), notAfter, stop);
 
     public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop)
     {
-        var seen = cache.Find(DcsKeys.Leader);
+        var seen = _cache.Find(DcsKeys.Leader);
         if (IsNameUnclear && IsOurs(seen) && MayBeNamesakes(seen))
         {
-            return Task.FromResult(LeaseAnswer.Unknown("the leader key may belong to another agent of the same name"));
+            return Task.FromResult(
+                LeaseAnswer.Unknown("the leader key may belong to another agent with the same name")
+            );
         }
 
-        return PutAnewAsync(id => EtcdTransactions.SetAt(keys.LeaderPath, self.Value, over.Value, id), notAfter, stop);
+        return PutAnewAsync(
+            id => EtcdTransactions.SetAt(_keys.LeaderPath, _self.Value, over.Value, id),
+            notAfter,
+            stop
+        );
     }
 
     public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
         RunAsync(attempt => RenewOnceAsync(mayCreate, attempt, stop), notAfter, stop);
 
+    /// <summary>Deletes the leader key, provided that it still contains this node's name.</summary>
     /// <remarks>
-    /// A request may arrive after we stopped waiting for it. So it names the lease of the key. If we do not know whether the request had an
-    /// effect, this process gets a new lease. Then the old request cannot delete a key that this process gets later.
+    /// The request may reach etcd after its timeout, so the deletion is conditional on the key's lease. If the outcome
+    /// is unknown, this process abandons its lease. A delayed request then cannot delete a key that this process
+    /// acquires later.
     /// </remarks>
     public async Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop)
     {
         (_createRevision, _term) = (null, null);
-        using var own = cache.BeginOwn(DcsKeys.Leader, value: null);
-        var seen = cache.Find(DcsKeys.Leader);
+        using var own = _cache.BeginOwn(DcsKeys.Leader, value: null);
+        var seen = _cache.Find(DcsKeys.Leader);
         if (IsOurs(seen) && MayBeNamesakes(seen))
         {
             return WriteOutcome.Refused;
@@ -121,7 +138,8 @@ internal sealed class EtcdLeaderLock(
                 return WriteOutcome.Refused;
             }
 
-            write = await DeleteAsync(write.Key.Lease, notAfter, stop); // the key was moved to another lease since it was read
+            // The key has moved to another lease since it was cached.
+            write = await DeleteAsync(write.Key.Lease, notAfter, stop);
         }
 
         if (write.Outcome is WriteOutcome.Unknown or WriteOutcome.Denied || IsOurs(write.Key))
@@ -137,8 +155,8 @@ internal sealed class EtcdLeaderLock(
     {
         var write = await client.TransactAsync(
             EtcdPath.Lease,
-            keys.LeaderPath,
-            EtcdTransactions.DeleteIfHolds(keys.LeaderPath, self.Value, hangsOn),
+            _keys.LeaderPath,
+            EtcdTransactions.DeleteIfHolds(_keys.LeaderPath, _self.Value, hangsOn),
             EtcdEffort.UntilDeadline,
             key => !IsOurs(key),
             notAfter,
@@ -146,26 +164,42 @@ internal sealed class EtcdLeaderLock(
         );
         if (write.Revision > 0)
         {
-            cache.Learn(DcsKeys.Leader, write.Key, write.Revision);
+            _cache.Learn(DcsKeys.Leader, write.Key, write.Revision);
         }
 
         return write;
     }
 
-    private bool IsOurs([NotNullWhen(true)] StoredKey? key) => key?.Value == self.Value;
+    private bool IsOurs([NotNullWhen(true)] StoredKey? key) => key?.Value == _self.Value;
 
-    /// <summary>Whether a key with the own name is bound to the lease of another agent, or may be.</summary>
-    private bool MayBeNamesakes(StoredKey key) =>
-        key.Lease != 0
-        && !_ownLeases.Contains(key.Lease)
-        && (IsNameUnclear || (!MayBeRestored && (_hasHeld || IsOfLaterAgent(key.Lease))));
+    /// <summary>Returns whether a key with this node's name may be attached to the lease of another agent.</summary>
+    private bool MayBeNamesakes(StoredKey key)
+    {
+        if (key.Lease == 0 || _ownLeases.Contains(key.Lease))
+        {
+            return false;
+        }
 
-    /// <summary>A restore of etcd can bring back the key of any earlier agent of this node.</summary>
+        if (IsNameUnclear)
+        {
+            return true;
+        }
+
+        return !MayBeRestored && (_hasHeld || IsOfLaterAgent(key.Lease));
+    }
+
+    /// <summary>
+    /// Whether etcd was restored or replaced since this process last held the lock. A restore can bring back the leader
+    /// key of any earlier agent process of this node.
+    /// </summary>
     private bool MayBeRestored => _connection.Guard.Epoch != _heldInEpoch;
 
-    /// <summary>Two agents that start together both pass the name check, because neither has a key yet.</summary>
+    /// <summary>
+    /// Returns whether another process has written this node's member key with this lease since the name check. Two
+    /// agents that start at the same time both pass that check, because neither has written a key yet.
+    /// </summary>
     private bool IsOfLaterAgent(long leaseId) =>
-        _inherited is { } inherited && !inherited.Contains(leaseId) && cache.HasHeldMemberKey(leaseId);
+        _inherited is { } inherited && !inherited.Contains(leaseId) && _cache.HasHeldMemberKey(leaseId);
 
     private async Task<LeaseAnswer> RunAsync(
         Func<EtcdAttempt, Task<GrpcReply<LeaseAnswer>>> attempt,
@@ -173,7 +207,7 @@ internal sealed class EtcdLeaderLock(
         CancellationToken stop
     )
     {
-        using var own = cache.BeginOwn(DcsKeys.Leader, self.Value);
+        using var own = _cache.BeginOwn(DcsKeys.Leader, _self.Value);
         var reply = await _connection.RunAsync(EtcdPath.Lease, EtcdEffort.UntilDeadline, attempt, notAfter, stop);
         if (reply.Message is not { } answer)
         {
@@ -201,7 +235,8 @@ internal sealed class EtcdLeaderLock(
             return GrpcReply<LeaseAnswer>.Failed(prolonged.Status);
         }
 
-        // This read begins after the answer to the keepalive. So it confirms that the member which answered was not cut off at that time.
+        // This linearizable read starts after the keepalive response. If both have the same Raft term, the member that
+        // renewed the lease was not a deposed etcd leader.
         var reply = await picture.ReadAsync(EtcdPath.Lease, attempt, stop);
         if (reply.Message is not { } read)
         {
@@ -213,7 +248,7 @@ internal sealed class EtcdLeaderLock(
         {
             return await PutAsync(
                 current,
-                id => EtcdTransactions.Create(keys.LeaderPath, self.Value, id),
+                id => EtcdTransactions.Create(_keys.LeaderPath, _self.Value, id),
                 attempt,
                 stop
             );
@@ -229,10 +264,10 @@ internal sealed class EtcdLeaderLock(
             return GrpcReply<LeaseAnswer>.Of(
                 _hasHeld
                     ? LeaseAnswer.NotHeld(
-                        $"another agent of the same name has put the leader key on its lease {key.Lease:x}: give each member a name of its own"
+                        $"another agent with the same name has moved the leader key to its lease {key.Lease:x}; give each member a unique name"
                     )
                     : LeaseAnswer.Unknown(
-                        $"the leader key hangs on lease {key.Lease:x}, which may be that of another agent of the same name"
+                        $"the leader key is attached to lease {key.Lease:x}, which may belong to another agent with the same name"
                     )
             );
         }
@@ -242,17 +277,18 @@ internal sealed class EtcdLeaderLock(
             current,
             id =>
                 EtcdTransactions.Move(
-                    keys.LeaderPath,
-                    self.Value,
+                    _keys.LeaderPath,
+                    _self.Value,
                     id,
                     _createRevision,
-                    mayCreate && _createRevision is null
+                    mayCreate: mayCreate && _createRevision is null
                 ),
             attempt,
             stop
         );
     }
 
+    /// <summary>Writes the leader key without regard to any earlier tenure of this process.</summary>
     private Task<LeaseAnswer> PutAnewAsync(Func<long, TxnRequest> transaction, Instant notAfter, CancellationToken stop)
     {
         (_createRevision, _term) = (null, null);
@@ -269,7 +305,7 @@ internal sealed class EtcdLeaderLock(
         );
     }
 
-    /// <summary>A transaction that binds the leader key to the own lease.</summary>
+    /// <summary>Runs a transaction that attaches the leader key to the current lease.</summary>
     private async Task<GrpcReply<LeaseAnswer>> PutAsync(
         LeaseState current,
         Func<long, TxnRequest> transaction,
@@ -306,84 +342,83 @@ internal sealed class EtcdLeaderLock(
             return GrpcReply<LeaseAnswer>.Failed(reply.Status);
         }
 
-        // The lease ended after its last answer. The next try gets a new one. This try wrote nothing.
+        // The lease expired after its last renewal, so nothing was written. The next attempt gets a new lease.
         lease.Forget(current.Id);
-        return GrpcReply<LeaseAnswer>.Failed(GrpcStatus.Unconfirmed($"lease {current.Id:x} does not exist any more"));
+        return GrpcReply<LeaseAnswer>.Failed(GrpcStatus.Unconfirmed($"lease {current.Id:x} no longer exists"));
     }
 
-    /// <summary>What follows from the leader key, which was read after the lease was renewed.</summary>
+    /// <summary>Determines whether this process holds the lock, from a key that was read after a renewal.</summary>
     private GrpcReply<LeaseAnswer> Judge(StoredKey? key, LeaseState current, ResponseHeader header)
     {
         if (header.ClusterId != current.Cluster)
         {
-            return GrpcReply<LeaseAnswer>.Failed(
-                GrpcStatus.Unconfirmed(
-                    $"cluster {header.ClusterId:x} answers, the lease is of cluster {current.Cluster:x}"
-                )
+            return Unconfirmed(
+                $"etcd cluster {header.ClusterId:x} responded, but the lease is from cluster {current.Cluster:x}"
             );
         }
 
         if (current.Epoch != _connection.Guard.Epoch)
         {
-            return GrpcReply<LeaseAnswer>.Failed(
-                GrpcStatus.Unconfirmed("etcd was replaced or restored after the lease was renewed")
-            );
+            return Unconfirmed("etcd was replaced or restored after the lease was renewed");
         }
 
         if (key is null)
         {
-            return GrpcReply<LeaseAnswer>.Of(
-                LeaseAnswer.NotHeld("the leader key does not exist") with
-                {
-                    IsFree = true,
-                }
-            );
+            var free = LeaseAnswer.NotHeld("the leader key does not exist") with { IsFree = true };
+            return GrpcReply<LeaseAnswer>.Of(free);
         }
 
-        if (key.Value != self.Value)
+        if (FindMismatch(key, current) is { } mismatch)
         {
-            var holder = PrintableText.Excerpt(key.Value);
-            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld($"the leader key holds '{holder}'"));
+            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld(mismatch));
         }
 
-        if (key.Lease != current.Id)
-        {
-            return GrpcReply<LeaseAnswer>.Of(
-                LeaseAnswer.NotHeld($"the leader key hangs on lease {key.Lease:x}, not on {current.Id:x}")
-            );
-        }
-
-        if (_createRevision is { } known && key.CreateRevision != known)
-        {
-            return GrpcReply<LeaseAnswer>.Of(LeaseAnswer.NotHeld("the leader key was deleted and created again"));
-        }
-
-        // Equal, not just not lower: had there been an election between the two answers, the keepalive could have been
-        // answered by the leader that lost it, and the lease could end a TTL after that election, before a TTL from now.
+        // The Raft terms must be equal. After an etcd election between the two responses, the keepalive may have been
+        // answered by the deposed etcd leader. The lease would then expire one TTL after that election, which can be
+        // earlier than one TTL after the keepalive.
         if (header.RaftTerm != current.Term)
         {
-            return GrpcReply<LeaseAnswer>.Failed(
-                GrpcStatus.Unconfirmed(
-                    $"the lease was prolonged in raft term {current.Term}, the key read in term {header.RaftTerm}"
-                )
+            return Unconfirmed(
+                $"the lease was renewed in Raft term {current.Term}, but the key was read in term {header.RaftTerm}"
             );
         }
 
         _createRevision = key.CreateRevision;
-        _term = new(current.Id, key.CreateRevision);
+        _term = new LeaderTerm(current.Id, key.CreateRevision);
         (_hasHeld, _heldInEpoch) = (true, _connection.Guard.Epoch);
         return GrpcReply<LeaseAnswer>.Of(
-            new(LeaseOutcome.Held, current.SentAt, current.GuaranteedFor, $"lease {current.Id:x}")
+            new LeaseAnswer(LeaseOutcome.Held, current.SentAt, current.GuaranteedFor, $"lease {current.Id:x}")
             {
                 LeaseId = current.Id,
             }
         );
     }
 
+    /// <summary>Returns why the leader key does not belong to this process, or null if it does.</summary>
+    private string? FindMismatch(StoredKey key, LeaseState current)
+    {
+        if (key.Value != _self.Value)
+        {
+            return $"the leader key contains '{PrintableText.Excerpt(key.Value)}'";
+        }
+
+        if (key.Lease != current.Id)
+        {
+            return $"the leader key is attached to lease {key.Lease:x}, not to {current.Id:x}";
+        }
+
+        return _createRevision is { } known && key.CreateRevision != known
+            ? "the leader key was deleted and created again"
+            : null;
+    }
+
+    private static GrpcReply<LeaseAnswer> Unconfirmed(string reason) =>
+        GrpcReply<LeaseAnswer>.Failed(GrpcStatus.Unconfirmed(reason));
+
     private StoredKey? Learn(KeyValue? key, ResponseHeader header)
     {
-        var stored = key is null ? null : EtcdTransactions.Stored(key, keys.Prefix);
-        cache.Learn(DcsKeys.Leader, stored, header.Revision);
+        var stored = key is null ? null : EtcdTransactions.Stored(key, _keys.Prefix);
+        _cache.Learn(DcsKeys.Leader, stored, header.Revision);
         return stored;
     }
 }

@@ -6,11 +6,15 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>A lease as last granted or prolonged.</summary>
-/// <param name="Asked">The TTL we want.</param>
-/// <param name="SentAt">Taken before the request left that granted or last prolonged it.</param>
-/// <param name="GuaranteedFor">From then: the smaller of the TTL asked and the one answered. Zero: it has expired.</param>
-/// <param name="Term">Raft term of the answer, and the cluster that gave it.</param>
+/// <summary>An etcd lease as of its last grant or renewal.</summary>
+/// <param name="Asked">The TTL that this process requested.</param>
+/// <param name="SentAt">The time just before the last successful grant or keepalive request was sent.</param>
+/// <param name="GuaranteedFor">
+/// How long after <paramref name="SentAt"/> the lease is certain to exist: the smaller of the requested and the
+/// returned TTL. Zero if the lease has expired.
+/// </param>
+/// <param name="Term">The Raft term in the response.</param>
+/// <param name="Cluster">The ID of the etcd cluster that granted the lease.</param>
 internal sealed record LeaseState(
     long Id,
     TimeSpan Asked,
@@ -20,29 +24,37 @@ internal sealed record LeaseState(
     ulong Cluster
 )
 {
-    /// <summary>The <see cref="TermGuard.Epoch"/> when that request was sent.</summary>
+    /// <summary>The <see cref="TermGuard.Epoch"/> at <see cref="SentAt"/>.</summary>
     public long Epoch { get; init; }
 
     public bool HasExpired => GuaranteedFor <= TimeSpan.Zero;
 }
 
-/// <summary>The only lease of this process. It is never revoked: it ends by itself, and its keys with it.</summary>
+/// <summary>
+/// Manages the single etcd lease of this process. The lease is never revoked; when it expires, etcd deletes the keys
+/// attached to it.
+/// </summary>
 /// <remarks>
-/// Each keepalive has a stream of its own, with one request and one answer. So an answer always belongs to that request. An answer after the
-/// deadline meets a stream that was reset, and is ignored.
+/// Each keepalive uses its own gRPC stream with one request and one response, so a response cannot be matched to the
+/// wrong request. The stream is reset at the deadline, which discards a late response.
 /// </remarks>
 internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 {
     private volatile LeaseState? _current;
 
-    /// <summary>Null before the first grant and after a loss.</summary>
+    /// <summary>The current lease; null before the first grant and after the lease was lost or abandoned.</summary>
     public LeaseState? Current => _current;
 
-    /// <summary>A lease with the wanted TTL. This call has renewed it or created it.</summary>
+    /// <summary>
+    /// Renews the lease, or gets a new one if there is none, it has expired, or <c>ttl</c> has changed.
+    /// </summary>
     public Task<GrpcReply<LeaseState>> ProlongAsync(EtcdAttempt attempt, CancellationToken stop) =>
         FreshAsync(notOlderThan: TimeSpan.Zero, attempt, stop);
 
-    /// <summary>The lease as it is, if its last request is no older than this. Otherwise the same as <see cref="ProlongAsync"/>.</summary>
+    /// <summary>
+    /// Like <see cref="ProlongAsync"/>, but skips the renewal if the last one was at most
+    /// <paramref name="notOlderThan"/> ago.
+    /// </summary>
     public async Task<GrpcReply<LeaseState>> FreshAsync(
         TimeSpan notOlderThan,
         EtcdAttempt attempt,
@@ -57,11 +69,11 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         if (lease.Epoch != connection.Guard.Epoch)
         {
-            // A restored etcd may not know the lease, however young it is.
+            // A restored etcd may not have the lease, even if the lease was renewed a moment ago.
             notOlderThan = TimeSpan.Zero;
         }
 
-        // In an older raft term, a member that was already cut off may have renewed the lease.
+        // A renewal from an older Raft term cannot be reused: a deposed etcd leader may have answered it.
         if (
             notOlderThan > TimeSpan.Zero
             && connection.Now - lease.SentAt <= notOlderThan
@@ -81,7 +93,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         return await GrantAsync(before: null, attempt, stop);
     }
 
-    /// <summary>The store said that this lease does not exist.</summary>
+    /// <summary>Discards a lease that etcd has reported as not found.</summary>
     public void Forget(long id)
     {
         if (_current is { } lease && lease.Id == id)
@@ -91,13 +103,14 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         }
     }
 
-    /// <summary>From now on keys are bound to another lease. This one ends by itself.</summary>
+    /// <summary>Stops using the current lease and lets it expire. The next call gets a new lease.</summary>
     public void Abandon() => _current = null;
 
-    /// <param name="before">The lease that the new one replaces; null: there is none.</param>
+    /// <summary>Gets a new lease from etcd.</summary>
+    /// <param name="before">The lease to replace, or null if there is none.</param>
     /// <remarks>
-    /// Two callers may find at the same moment that there is no lease: the loop in a race, and the regular work. If each used its own, the
-    /// leader key could be bound to one lease while the other one is renewed.
+    /// An election and a housekeeping task can request a lease concurrently. Both must end up with the same lease;
+    /// otherwise the leader key could be attached to one lease while the other is renewed.
     /// </remarks>
     private async Task<GrpcReply<LeaseState>> GrantAsync(
         LeaseState? before,
@@ -121,8 +134,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
             connection.Notices.Add(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"etcd raised the TTL of {asked.TotalSeconds:0.###} s to {granted.TTL} s (about 1.5 of its election timeouts): "
-                        + $"a failover takes up to {granted.TTL} s, although a leader counts only {asked.TotalSeconds:0.###} s"
+                    $"etcd raised the TTL from {asked.TotalSeconds:0.###} s to its minimum of {granted.TTL} s (about 1.5 election timeouts); a failover can take that long, although the leader still relies on only {asked.TotalSeconds:0.###} s"
                 )
             );
         }
@@ -147,7 +159,8 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         if (found?.Asked == connection.Timing.Ttl)
         {
-            return GrpcReply<LeaseState>.Of(found); // the own one ends by itself
+            // Another caller was faster. The lease granted here expires unused.
+            return GrpcReply<LeaseState>.Of(found);
         }
 
         _current = lease;
@@ -166,7 +179,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         var reply = await connection.CallAsync(EtcdPath.Lease, EtcdMethods.LeaseKeepAlive, request, attempt, stop);
         if (reply.Message is not { } answer)
         {
-            // A member that does not know the lease answers a keepalive with a TTL of zero, and a look-up with an error code.
+            // etcd reports an unknown lease either with a TTL of zero or with the status NotFound.
             return EtcdErrors.Meaning(reply.Status) == EtcdMeaning.LeaseNotFound
                 ? GrpcReply<LeaseState>.Of(lease with { GuaranteedFor = TimeSpan.Zero })
                 : GrpcReply<LeaseState>.Failed(reply.Status);
@@ -175,13 +188,14 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         if (answer.ID != lease.Id)
         {
             return GrpcReply<LeaseState>.Failed(
-                GrpcStatus.Unconfirmed($"the answer is about lease {answer.ID:x}, not {lease.Id:x}")
+                GrpcStatus.Unconfirmed($"the keepalive response is for lease {answer.ID:x}, not for {lease.Id:x}")
             );
         }
 
         if (answer.Header.ClusterId != lease.Cluster)
         {
-            // The lease belongs to the old cluster, even if the new one has a copy of it from a snapshot.
+            // Another etcd cluster responded. Treat the lease as expired, even if that cluster has restored it from a
+            // snapshot.
             return GrpcReply<LeaseState>.Of(lease with { GuaranteedFor = TimeSpan.Zero });
         }
 

@@ -6,25 +6,20 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>A user of etcd.</summary>
-internal sealed record EtcdUser(string Name, string Password)
-{
-    /// <summary>Without the password, because records are written to logs.</summary>
-    public override string ToString() => Name;
-}
-
-/// <summary>What a login asks of etcd.</summary>
-/// <param name="Authenticate">Sends user and password.</param>
-/// <param name="MayLead">Whether the user of this token may read the cluster's keys and write the leader key. It changes nothing.</param>
+/// <summary>The etcd requests that <see cref="EtcdLogin"/> needs.</summary>
+/// <param name="Authenticate">Exchanges a user name and password for a token.</param>
+/// <param name="MayLead">
+/// Checks, without changing anything, that a token permits reading the cluster's keys and writing the leader key.
+/// </param>
 internal readonly record struct LoginCalls(
     Func<AuthenticateRequest, Task<GrpcReply<AuthenticateResponse>>> Authenticate,
     Func<string, Task<GrpcStatus>> MayLead
 );
 
-/// <summary>Our user at etcd, and the token that etcd gave for it. Safe for concurrent use.</summary>
+/// <summary>Holds the etcd credentials and the current auth token. Thread-safe.</summary>
 /// <remarks>
-/// A token becomes invalid when the user's password changes, after some minutes without use, and when its member restarts. The call that finds
-/// this out gets a new token within its own time.
+/// A token becomes invalid when the user's password changes, after some minutes without use, and when the member that
+/// issued it restarts. The call that detects this logs in again within its own deadline.
 /// </remarks>
 internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices notices, ILogger log)
 {
@@ -33,37 +28,40 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
     private volatile string? _token;
     private volatile ConfigurationException? _refused;
 
-    /// <summary>For the next call; null: none.</summary>
+    /// <summary>The token for the next call; null if there is none.</summary>
     public string? Token => _token;
 
     public bool HasUser => (_offered ?? _user) is not null;
 
     /// <summary>
-    /// The reason, if etcd's last answer was a definite refusal: user or password are wrong, or etcd wants a user and got none. Null after any
-    /// other answer.
+    /// The configuration error if etcd last rejected the credentials, or requires credentials and none are configured;
+    /// otherwise null.
     /// </summary>
     public ConfigurationException? Refused => _refused;
 
-    /// <summary>A call was answered, so etcd accepts our user.</summary>
+    /// <summary>Clears <see cref="Refused"/> after a successful call.</summary>
     public void NoteAnswer() => _refused = null;
 
-    /// <summary>The next call is made without a token, and logs in if etcd requires it.</summary>
+    /// <summary>Discards the token. The next call logs in again if etcd requires authentication.</summary>
     public void ForgetToken() => _token = null;
 
-    /// <summary>User and password of a reloaded configuration. They are used as soon as etcd accepts them. Until then the old ones are.</summary>
+    /// <summary>
+    /// Stores the credentials of a reloaded configuration. The current credentials stay in use until etcd accepts the
+    /// new ones.
+    /// </summary>
+    /// <returns>False if the credentials have not changed.</returns>
     /// <remarks>
-    /// So the password may be changed first in the file or first in etcd, and a mistyped one does not cost the lease. Nor does a new user who
-    /// does not have his role yet.
+    /// The operator can therefore change the password in the file and in etcd in either order. A mistyped password, or
+    /// a new user without a role, does not cause the loss of the lease.
     /// </remarks>
-    /// <returns>False: they are those in use.</returns>
     public bool Offer(EtcdUser? reloaded)
     {
         _offered = reloaded == _user ? null : reloaded;
         return _offered is not null;
     }
 
-    /// <summary>Asks etcd at once whether it accepts the new user and password. Those in use do not change.</summary>
-    /// <returns>What etcd said; null: there are no new ones.</returns>
+    /// <summary>Logs in with the pending credentials, and switches to them if etcd accepts them.</summary>
+    /// <returns>The status of the login, or null if no credentials are pending.</returns>
     public async Task<GrpcStatus?> TryOfferedAsync(LoginCalls etcd)
     {
         if (_offered is not { } offered)
@@ -71,7 +69,9 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
             return null;
         }
 
-        var reply = await etcd.Authenticate(new() { Name = offered.Name, Password = offered.Password });
+        var reply = await etcd.Authenticate(
+            new AuthenticateRequest { Name = offered.Name, Password = offered.Password }
+        );
         if (reply.Message is not { } accepted)
         {
             if (IsRefusal(reply.Status) && _user is not null)
@@ -82,7 +82,7 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
             return reply.Status;
         }
 
-        // A role belongs to the user's name, so a new password needs no check.
+        // Roles are granted to user names, so permissions are checked only if the name has changed.
         if (
             _user is { } known
             && known.Name != offered.Name
@@ -98,23 +98,27 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
         return reply.Status;
     }
 
-    /// <summary>Exchanges user and password for a token.</summary>
-    /// <remarks>The old token stays until there is a new one, because another call may just have got it.</remarks>
+    /// <summary>Logs in with the pending credentials, or with the current ones if etcd rejects those.</summary>
+    /// <remarks>
+    /// The old token is kept until a new one arrives, because a concurrent call may have just obtained it.
+    /// </remarks>
     public async Task<GrpcStatus> AuthenticateAsync(LoginCalls etcd)
     {
         var tried = await TryOfferedAsync(etcd);
-        if (_user is not { } user || tried is { } status && (status.IsOk || status.Origin != GrpcOrigin.Server))
+        var isPendingResultFinal = tried is { } status && (status.IsOk || status.Origin != GrpcOrigin.Server);
+        if (_user is not { } user || isPendingResultFinal)
         {
             var outcome = tried ?? throw new InvalidOperationException("There is no user to log in.");
             NoteRefusal(outcome);
             return outcome;
         }
 
-        var reply = await etcd.Authenticate(new() { Name = user.Name, Password = user.Password });
+        var reply = await etcd.Authenticate(new AuthenticateRequest { Name = user.Name, Password = user.Password });
         _token = reply.Message?.Token ?? _token;
         if (reply.Status is { Origin: GrpcOrigin.Server, Code: StatusCode.FailedPrecondition })
         {
-            // Authentication is not enabled, as in a wiped etcd. Such an etcd may reject any request that has a token.
+            // Authentication is not enabled, for example after etcd was wiped. etcd may then reject any request that
+            // has a token.
             ForgetToken();
         }
 
@@ -123,13 +127,13 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
     }
 
     /// <summary>
-    /// "authentication failed" and "user name is empty" have the same code. In the answer to a login, or to a request without a user, it can
-    /// only mean that.
+    /// Returns whether the status means "authentication failed" or "user name is empty". The status code is unambiguous
+    /// only in response to a login or to a request without credentials.
     /// </summary>
     private static bool IsRefusal(GrpcStatus status) =>
         status is { Origin: GrpcOrigin.Server, Code: StatusCode.InvalidArgument };
 
-    /// <summary>Remembers a definite refusal, and logs it once.</summary>
+    /// <summary>Updates <see cref="Refused"/> from the status of a login. Each distinct error is logged once.</summary>
     public void NoteRefusal(GrpcStatus status)
     {
         if (!IsRefusal(status))
@@ -143,12 +147,12 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
             ? new ConfigurationException(
                 name,
                 known.Name,
-                $"etcd does not let this user in with the password of {password}: {status}. Correct the two, or give etcd this user."
+                $"etcd rejected this user name or {password}: {status}. Correct the settings, or create the user in etcd."
             )
             : new ConfigurationException(
                 name,
-                null,
-                $"is not set, but etcd wants a user and a password: {status}. Set {name} and {password}."
+                value: null,
+                $"is not set, but etcd requires authentication: {status}. Set {name} and {password}."
             );
         _refused = refused;
         notices.Add(refused.Message);

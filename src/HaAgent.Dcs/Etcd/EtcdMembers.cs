@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Asks the cluster from time to time which members it has and which versions they run.</summary>
+/// <summary>Periodically updates the endpoints from etcd's member list, and checks the etcd version once.</summary>
 internal sealed class EtcdMembers(EtcdConnection connection, ILogger log)
 {
     private static readonly TimeSpan First = TimeSpan.FromSeconds(300);
@@ -12,7 +12,10 @@ internal sealed class EtcdMembers(EtcdConnection connection, ILogger log)
     private Instant _nextAt = Instant.Zero;
     private bool _knowsVersion;
 
-    /// <summary>At the start, every ten TTLs, and after an endpoint has failed. If this fails, the next check tries again.</summary>
+    /// <summary>
+    /// Refreshes the member list at startup, five minutes later, then every ten TTLs, and after an endpoint failure. If
+    /// a refresh fails, the next call retries it.
+    /// </summary>
     public async Task RefreshIfDueAsync(EtcdAttempt attempt, CancellationToken stop)
     {
         if (connection.Discovers && (connection.MembersMayHaveChanged || connection.Now >= _nextAt))
@@ -76,7 +79,7 @@ internal sealed class EtcdMembers(EtcdConnection connection, ILogger log)
         }
     }
 
-    /// <returns>Null when it is none that can be spoken to.</returns>
+    /// <summary>Returns the scheme, host and port of a client URL, or null if it is not an HTTP or HTTPS URL.</summary>
     internal static Uri? Address(string url) =>
         Uri.TryCreate(url, UriKind.Absolute, out var address)
         && (address.Scheme == Uri.UriSchemeHttp || address.Scheme == Uri.UriSchemeHttps)
@@ -84,10 +87,12 @@ internal sealed class EtcdMembers(EtcdConnection connection, ILogger log)
             : null;
 }
 
-/// <summary>Which versions of etcd break an assumption of ours.</summary>
+/// <summary>Identifies etcd versions with known bugs that affect the leader lock.</summary>
 internal static class EtcdVersions
 {
-    /// <summary>Null when all is well, or the version cannot be read.</summary>
+    /// <summary>
+    /// Returns a warning for an affected version; null if the version is unaffected or cannot be parsed.
+    /// </summary>
     public static string? Warning(string version)
     {
         if (!Version.TryParse(version.Split('-')[0], out var parsed))
@@ -103,6 +108,6 @@ internal static class EtcdVersions
         };
         return fixedIn is null
             ? null
-            : $"etcd {version} may end a lease before its TTL (etcd-io/etcd#15247): upgrade to {fixedIn} or later";
+            : $"etcd {version} may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247): upgrade to {fixedIn} or later";
     }
 }

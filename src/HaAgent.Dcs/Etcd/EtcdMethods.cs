@@ -5,11 +5,12 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>The methods of etcd's API that we call, besides its watch.</summary>
+/// <summary>The unary gRPC methods of the etcd API that the client calls.</summary>
 internal static class EtcdMethods
 {
     /// <summary>
-    /// The API defines it as a stream in both directions. With one request and one answer it is the same on the wire as a simple call.
+    /// etcd defines LeaseKeepAlive as a bidirectional stream. A stream with one request and one response is identical
+    /// on the wire to a unary call.
     /// </summary>
     private static readonly Method<LeaseKeepAliveRequest, LeaseKeepAliveResponse> KeepAliveOnce = new(
         MethodType.Unary,

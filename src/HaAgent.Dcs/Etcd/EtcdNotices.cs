@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>What an operator should know about etcd. Each notice is logged once.</summary>
+/// <summary>Collects warnings about etcd for the operator, and logs each distinct warning once.</summary>
 internal sealed class EtcdNotices(ILogger log)
 {
     private ImmutableList<string> _all = [];

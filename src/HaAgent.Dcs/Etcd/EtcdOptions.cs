@@ -6,48 +6,60 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Where etcd is and how to speak to it, for one cluster and one member.</summary>
+/// <summary>The settings with which one member of one cluster connects to etcd. See docs/etcd.md.</summary>
 public sealed class EtcdOptions
 {
+    /// <summary>The URI scheme of the placeholder endpoint for SRV discovery.</summary>
+    internal const string SrvScheme = "srv";
+
     /// <summary>
-    /// The configured endpoints, in the order given; or one that stands for the domain whose SRV records name them: <c>srv://example.org</c>.
+    /// The configured endpoints, in the configured order. With SRV discovery, this is a single placeholder such as
+    /// <c>srv://example.org</c>.
     /// </summary>
     public required ImmutableArray<Uri> Endpoints { get; init; }
 
-    /// <summary>Follows the service in the names of SRV records, as <c>prod</c> in <c>_etcd-client-prod</c>; null: nothing does.</summary>
+    /// <summary>
+    /// The suffix of the SRV service name, such as <c>prod</c> in <c>_etcd-client-prod</c>; null for none.
+    /// </summary>
     internal string? SrvSuffix { get; init; }
 
-    /// <summary>Where SRV records are looked up; null: at the name servers of this host.</summary>
+    /// <summary>The name servers for SRV lookups; null to use those in <c>/etc/resolv.conf</c>.</summary>
     internal ImmutableArray<System.Net.IPEndPoint>? NameServers { get; init; }
 
-    /// <summary>Ask the cluster for its members' client URLs and use those; false behind proxies.</summary>
+    /// <summary>Whether to use the client URLs in etcd's member list. False if etcd is behind a proxy.</summary>
     public bool DiscoverMembers { get; init; } = true;
 
-    /// <summary>Where in the configuration these come from, for messages.</summary>
+    /// <summary>The name of the configuration section, for error messages.</summary>
     public string SectionName { get; init; } = "etcd3";
 
     public required DcsKeys Keys { get; init; }
     public required NodeName Self { get; init; }
 
-    /// <summary>Null without authentication.</summary>
+    /// <summary>The credentials; null if none are configured.</summary>
     internal EtcdUser? User { get; init; }
 
-    /// <summary>Null for plain HTTP/2.</summary>
+    /// <summary>The TLS settings; null for plaintext connections.</summary>
     internal SslClientAuthenticationOptions? Tls { get; init; }
 
-    /// <summary>The section asks for TLS, by its protocol or a certificate: then SRV records may not lead to an etcd without it.</summary>
+    /// <summary>
+    /// Whether the section specifies <c>https</c> or a certificate. If so, discovered plaintext endpoints are ignored.
+    /// </summary>
     internal bool WantsTls { get; init; }
 
-    /// <summary>Whether a client URL that etcd advertises may be used. With TLS, one in plain text may not.</summary>
+    /// <summary>
+    /// Returns whether an advertised client URL may be used. If TLS is required, only HTTPS URLs may.
+    /// </summary>
     internal bool Allows(Uri url) => !WantsTls || url.Scheme == Uri.UriSchemeHttps;
 
     /// <summary>Reads the <c>etcd3</c> (or <c>etcd</c>) section.</summary>
-    /// <param name="section">The section's settings.</param>
-    /// <param name="scope">The cluster's name.</param>
-    /// <param name="namespace">Null or empty: <c>service</c>.</param>
-    /// <param name="memberName">The own name; empty for a tool that is no member.</param>
-    /// <param name="sectionName">For messages.</param>
-    /// <exception cref="Core.Settings.ConfigurationException">A setting is missing, malformed, or names a file that cannot be used.</exception>
+    /// <param name="section">The content of the section.</param>
+    /// <param name="scope">The cluster name.</param>
+    /// <param name="namespace">The key prefix; null or empty means <c>service</c>.</param>
+    /// <param name="memberName">This member's name; empty for <c>haagentctl</c>.</param>
+    /// <param name="sectionName">The name of the section, for error messages.</param>
+    /// <exception cref="Core.Settings.ConfigurationException">
+    /// A setting is missing or malformed, or refers to an unusable file.
+    /// </exception>
     public static EtcdOptions Read(
         JsonObject section,
         string scope,

@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
-using HaAgent.Dcs.Discovery;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>The <c>etcd3</c> section into options; every mistake is one sentence that names the setting.</summary>
+/// <summary>
+/// Reads the <c>etcd3</c> section into <see cref="EtcdOptions"/>. Each error names the invalid setting.
+/// </summary>
 internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
 {
     private const int DefaultPort = 2379;
@@ -20,22 +21,31 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     {
         var endpoints = ReadEndpoints();
         var first = endpoints[0];
-        var secure = first.Scheme is "https" or SrvDiscovery.Scheme; // the records tell whether TLS is spoken
+        // With SRV discovery, the records determine whether TLS is used.
+        var secure = first.Scheme is "https" or EtcdOptions.SrvScheme;
         var (urlUser, urlPassword) = Credentials(first);
         var username = Text("username") ?? urlUser;
         var password = Text("password") ?? urlPassword;
         if (username is not null && password is null)
         {
-            throw new ConfigurationException($"{sectionName}.password", null, "is missing; a username needs one.");
+            throw new ConfigurationException(
+                $"{sectionName}.password",
+                value: null,
+                "is required when username is set."
+            );
         }
 
         if (password is not null && username is null)
         {
-            throw new ConfigurationException($"{sectionName}.username", null, "is missing; a password needs one.");
+            throw new ConfigurationException(
+                $"{sectionName}.username",
+                value: null,
+                "is required when password is set."
+            );
         }
 
         RefuseIgnoredTls(first);
-        return new()
+        return new EtcdOptions
         {
             Endpoints = [.. endpoints.Select(WithoutCredentials)],
             DiscoverMembers = Text("proxy") is null && !(ValueParsers.Bool(section["use_proxies"]) ?? false),
@@ -44,9 +54,13 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             WantsTls = first.Scheme == Uri.UriSchemeHttps || Protocol() == Uri.UriSchemeHttps || TlsFile() is not null,
             Keys = keys,
             Self = self,
-            User = username is null ? null : new(username, password!), // checked above
+            User = username is null ? null : new EtcdUser(username, password!),
             Tls = secure
-                ? Http2Handlers.Tls(Certificates("cacert"), EtcdCertificates.Client(this), EtcdCertificates.Chain(this))
+                ? Http2Handlers.Tls(
+                    EtcdCertificates.Authorities(this, "cacert"),
+                    EtcdCertificates.Client(this),
+                    EtcdCertificates.Chain(this)
+                )
                 : null,
         };
     }
@@ -54,9 +68,6 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     internal string? Text(string name) => ValueParsers.Text(section[name]) is { Length: > 0 } text ? text : null;
 
     internal ConfigurationException Bad(string name, string remedy) => new($"{sectionName}.{name}", Text(name), remedy);
-
-    private System.Security.Cryptography.X509Certificates.X509Certificate2Collection? Certificates(string name) =>
-        EtcdCertificates.Authorities(this, name);
 
     private string Protocol() =>
         Text("protocol") switch
@@ -66,10 +77,12 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             _ => throw Bad("protocol", "must be http or https."),
         };
 
-    /// <summary>The first setting that names a certificate or a key; null if there is none.</summary>
+    /// <summary>Returns the name of the first certificate or key setting that is set, or null.</summary>
     private string? TlsFile() => Array.Find(TlsFiles, name => Text(name) is not null);
 
-    /// <summary>A section that asks for TLS in any way must not lead to a connection in plain text.</summary>
+    /// <summary>
+    /// Rejects TLS settings that the endpoint would ignore, so that they never result in a plaintext connection.
+    /// </summary>
     private void RefuseIgnoredTls(Uri endpoint)
     {
         if (endpoint.Scheme != Uri.UriSchemeHttp)
@@ -79,7 +92,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
 
         if (Protocol() == Uri.UriSchemeHttps)
         {
-            throw Bad("protocol", "contradicts the URL, which begins with http://. Make it https://.");
+            throw Bad("protocol", "contradicts the URL, which begins with http://. Change the URL to https://.");
         }
 
         if (TlsFile() is { } name)
@@ -90,7 +103,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
 
     private ImmutableArray<Uri> ReadEndpoints()
     {
-        // The same order of precedence as in Patroni: a proxy, a URL, a list, a single host.
+        // The order of precedence is the same as in Patroni: proxy, url, hosts, host.
         if (Text("proxy") is not null)
         {
             return [Url("proxy")];
@@ -106,7 +119,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             var hosts = ValueParsers.List(section["hosts"]);
             return hosts.Count > 0
                 ? [.. hosts.Select(host => Host("hosts", host))]
-                : throw Bad("hosts", "holds no host; give host:port, several as a list or separated by commas.");
+                : throw Bad("hosts", "is empty. Specify host:port entries as a list or separated by commas.");
         }
 
         if (Text("host") is { } single)
@@ -119,39 +132,39 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             if (Text(name) is { } domain)
             {
                 return Uri.CheckHostName(domain) == UriHostNameType.Dns
-                    ? [new UriBuilder(SrvDiscovery.Scheme, domain.TrimEnd('.')).Uri]
-                    : throw Bad(name, "is no domain, such as example.org, whose SRV records name the members of etcd.");
+                    ? [new UriBuilder(EtcdOptions.SrvScheme, domain.TrimEnd('.')).Uri]
+                    : throw Bad(name, "is not a domain name such as example.org.");
             }
         }
 
         throw new ConfigurationException(
             sectionName,
-            null,
-            "says nothing of where etcd is; give host, hosts, url, proxy or srv."
+            value: null,
+            "contains no etcd address. Set one of host, hosts, url, proxy or srv."
         );
     }
 
     private Uri Url(string name)
     {
-        if (
-            !Uri.TryCreate(Text(name), UriKind.Absolute, out var url)
-            || url.Host.Length == 0
-            || !url.OriginalString.Contains("://", StringComparison.Ordinal) // Uri also takes backslashes
-            || (url.Scheme != Uri.UriSchemeHttp && url.Scheme != Uri.UriSchemeHttps)
-        )
+        if (!Uri.TryCreate(Text(name), UriKind.Absolute, out var url) || !IsHttpUrl(url))
         {
             throw new ConfigurationException(
                 $"{sectionName}.{name}",
-                null,
+                value: null,
                 "is not a URL such as http://host:2379 or https://host:2379."
             );
         }
 
-        // Uri leaves out a port that is its scheme's default, but https://host:443 does not mean https://host:2379.
+        // Uri does not distinguish an explicit default port from a missing one, but only a missing port means 2379.
         var authority = url.OriginalString.Split("://", 2)[1].Split('/', '?', '#')[0].Split('@')[^1];
         var namesPort = authority.LastIndexOf(':') > authority.LastIndexOf(']');
         return namesPort ? url : new UriBuilder(url) { Port = DefaultPort }.Uri;
     }
+
+    private static bool IsHttpUrl(Uri url) =>
+        url.Scheme is "http" or "https"
+        && url.Host.Length > 0
+        && url.OriginalString.Contains("://", StringComparison.Ordinal); // Uri also accepts backslashes.
 
     private Uri Host(string name, string text)
     {
@@ -166,7 +179,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             throw new ConfigurationException(
                 $"{sectionName}.{name}",
                 text,
-                "is not host or host:port (an IPv6 address in brackets)."
+                "must be host or host:port, with an IPv6 address in brackets."
             );
         }
 
@@ -176,9 +189,12 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     private static (string? User, string? Password) Credentials(Uri url)
     {
         var parts = url.UserInfo.Split(':', 2);
-        return parts[0].Length == 0
-            ? (null, null)
-            : (Uri.UnescapeDataString(parts[0]), parts.Length > 1 ? Uri.UnescapeDataString(parts[1]) : null);
+        if (parts[0].Length == 0)
+        {
+            return (null, null);
+        }
+
+        return (Uri.UnescapeDataString(parts[0]), parts.Length > 1 ? Uri.UnescapeDataString(parts[1]) : null);
     }
 
     private static Uri WithoutCredentials(Uri url) => new UriBuilder(url.Scheme, url.Host, url.Port).Uri;

@@ -6,19 +6,22 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>All keys of the cluster as one linearizable read showed them.</summary>
+/// <summary>The result of one linearizable read of all keys of the cluster.</summary>
 internal sealed record KeysRead(ImmutableArray<StoredKey> Keys, ResponseHeader Header)
 {
-    /// <summary>The <see cref="TermGuard.Epoch"/> that the answer belongs to.</summary>
+    /// <summary>The <see cref="TermGuard.Epoch"/> of the response.</summary>
     public long Epoch { get; init; }
 
     public StoredKey? Find(string name) => Keys.FirstOrDefault(key => key.Name == name);
 }
 
-/// <summary>Reads all keys into the cache for every caller, and knows since when the cache is known to be current.</summary>
+/// <summary>
+/// Refreshes the <see cref="KeyCache"/> with linearizable reads, and records when the cache was last confirmed to be
+/// current.
+/// </summary>
 /// <remarks>
-/// The watch checks the cache by such a read, and a renewal confirms the leader key by one. So a leader needs no other checks. The keys are a
-/// few kilobytes.
+/// The watch uses such a read to verify the cache, and a lease renewal uses one to confirm the leader key. On the
+/// leader, the renewals therefore make further reads unnecessary. The keys total only a few kilobytes.
 /// </remarks>
 internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, DcsKeys keys)
 {
@@ -27,15 +30,21 @@ internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, Dcs
     private Instant? _currentAt;
     private Instant? _newsAt;
 
-    /// <summary>Raised on any thread when the cache was found to be current.</summary>
+    /// <summary>Raised on any thread after a read has confirmed the cache.</summary>
     public event Action? Confirmed;
 
-    /// <summary>Signals that the cache was found to be current, or that it must be decided again how long it may be used.</summary>
+    public KeyCache Cache => cache;
+
+    public DcsKeys Keys => keys;
+
+    /// <summary>Completes after the next successful read or the next change of the timing settings.</summary>
     public Task Next => _news.Next;
 
     public void JudgeAnew() => _news.Beat();
 
-    /// <summary>The cache held every change up to this instant; null before the first read.</summary>
+    /// <summary>
+    /// The instant up to which the cache is known to contain every change; null before the first read.
+    /// </summary>
     public Instant? CurrentAt
     {
         get
@@ -47,7 +56,9 @@ internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, Dcs
         }
     }
 
-    /// <summary>When a read last showed a change that the watch had not delivered; null: never.</summary>
+    /// <summary>
+    /// When a read last found a change that the watch had not delivered; null if that has never happened.
+    /// </summary>
     public Instant? NewsAt
     {
         get
@@ -79,8 +90,8 @@ internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, Dcs
         var read = new KeysRead(stored, range.Header);
         if (cached.IsNewerThan(read))
         {
-            // The read is linearizable, and older than what was known when it was sent. So this is another store with the same name and as many
-            // elections. It was started without its data, or from a backup. Nothing that we know about it is valid.
+            // A linearizable read cannot be older than what was cached when it was sent. etcd must have been wiped or
+            // restored from a backup, although its cluster ID and Raft term do not show it.
             connection.Guard.EndEpoch(cached.Epoch, range.Header);
         }
 
@@ -89,7 +100,7 @@ internal sealed class EtcdPicture(EtcdConnection connection, KeyCache cache, Dcs
         var foundNews = cache.Rebuild(stored, range.Header.Revision, epoch, range.Header.ClusterId);
         lock (_gate)
         {
-            // The watch and a renewal read at the same time, so the answers may come in another order than the requests.
+            // The watch and a renewal can read concurrently, so the responses may arrive out of order.
             _currentAt = _currentAt > sentAt ? _currentAt : sentAt;
             _newsAt = foundNews ? answeredAt : _newsAt;
         }

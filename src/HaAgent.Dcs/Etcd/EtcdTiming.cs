@@ -1,6 +1,8 @@
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>The timing that requests and freshness are derived from.</summary>
+/// <summary>
+/// The <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> settings, and the cache intervals derived from them.
+/// </summary>
 public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
 {
     public static readonly EtcdTiming Default = new(
@@ -11,19 +13,20 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
 
     private static readonly TimeSpan LongestLoopWait = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// The keys are read again when nobody has read them for this time. It is a second longer than the time between two renewals of a leader, so
-    /// that its renewals are enough. If the leader's host and a member of etcd are lost together, the others notice the lost member before the
-    /// leader's lease has ended, with the usual settings.
-    /// </summary>
+    /// <summary>How long after the last read the keys are read again.</summary>
+    /// <remarks>
+    /// The interval is one second longer than the leader's renewal interval, so the leader needs no reads besides its
+    /// renewals. With the default settings it is also short enough that the other nodes detect a failed etcd member
+    /// before the leader's lease expires, which matters when both ran on the same host.
+    /// </remarks>
     public TimeSpan CheckEvery => (LoopWait < LongestLoopWait ? LoopWait : LongestLoopWait) + TimeSpan.FromSeconds(1);
 
-    /// <summary>Time for one failed try of the shortest length, and for finding another endpoint.</summary>
+    /// <summary>The time needed for one failed attempt of minimum length and a switch to another endpoint.</summary>
     private static readonly TimeSpan RoomForOneFailure = TimeSpan.FromSeconds(1.5);
 
     /// <summary>
-    /// How long the cached keys may be used after they were last known to be current. In this time a check becomes due, and may fail for a
-    /// while.
+    /// How long the cache may be used after it was last confirmed: the refresh interval plus time for retries, but at
+    /// most <c>ttl</c>.
     /// </summary>
     public TimeSpan FreshFor
     {

@@ -6,10 +6,10 @@ using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Every compare-and-set that we use, and every other write and read, as requests to etcd.</summary>
+/// <summary>Builds the etcd requests that the client sends, and interprets transaction responses.</summary>
 /// <remarks>
-/// A transaction also reads its key, whether the compare succeeded or not. So the answer says who holds the key, since which revision and on
-/// which lease, without a second request.
+/// A transaction also reads its key, whether or not the comparison succeeds. The response therefore contains the key's
+/// value, revisions and lease, and no second request is needed.
 /// </remarks>
 internal static class EtcdTransactions
 {
@@ -20,7 +20,7 @@ internal static class EtcdTransactions
     public static WatchRequest Watch(string prefix, long fromRevision) =>
         new()
         {
-            CreateRequest = new()
+            CreateRequest = new WatchCreateRequest
             {
                 Key = Bytes(prefix),
                 RangeEnd = EndOf(prefix),
@@ -32,15 +32,21 @@ internal static class EtcdTransactions
     public static DeleteRangeRequest DeletePrefix(string prefix) =>
         new() { Key = Bytes(prefix), RangeEnd = EndOf(prefix) };
 
-    /// <summary>Creates a key that must not exist: the leader key in a race, <c>initialize</c> in a bootstrap.</summary>
+    /// <summary>Creates a key, provided that it does not exist.</summary>
     public static TxnRequest Create(string path, string value, long lease) =>
         When([IsAbsent(path)], [Put(path, value, lease), ReadOp(path)], [ReadOp(path)]);
 
     /// <summary>
-    /// Takes the leader key if nobody holds it, and if there was no other leader since the decision to take it. A leader writes its status, so a
-    /// changed status shows this, and in failsafe mode a changed list of members. The request may arrive long after the decision.
+    /// Creates the leader key, provided that it does not exist and no other node has been leader since this node
+    /// decided to acquire the lock.
     /// </summary>
-    /// <param name="lastWritten">What the last leader has written, by path, with its revision when the decision was made; 0: there was none.</param>
+    /// <param name="lastWritten">
+    /// The keys that a leader writes, each with its revision at the time of the decision (0 if it was absent).
+    /// </param>
+    /// <remarks>
+    /// The request may reach etcd long after the decision. A leader in between would have changed the <c>status</c> key
+    /// or, in failsafe mode, the <c>failsafe</c> key.
+    /// </remarks>
     public static TxnRequest Acquire(
         string path,
         string value,
@@ -53,9 +59,10 @@ internal static class EtcdTransactions
             [ReadOp(path)]
         );
 
-    /// <summary>Creates <c>initialize</c> as an empty claim, and writes the own member key again with it, unchanged.</summary>
+    /// <summary>Creates an empty <c>initialize</c> key, and rewrites this node's member key unchanged.</summary>
     /// <remarks>
-    /// An empty value does not tell who wrote it. Two keys of one revision do: only the claimant writes its member key.
+    /// An empty value does not identify its writer. Writing both keys in one revision does, because each node writes
+    /// only its own member key.
     /// </remarks>
     public static TxnRequest Claim(string path, string memberPath, StoredKey member) =>
         When(
@@ -64,20 +71,23 @@ internal static class EtcdTransactions
             [ReadOp(path)]
         );
 
-    /// <summary>Writes whatever is there.</summary>
+    /// <summary>Writes a key unconditionally.</summary>
     public static TxnRequest Set(string path, string value, long lease) =>
         When([], [Put(path, value, lease), ReadOp(path)], []);
 
-    /// <summary>Writes if the key has this version; 0: if it is absent.</summary>
+    /// <summary>Writes a key, provided that it has this revision. Revision 0 means that the key is absent.</summary>
     public static TxnRequest SetAt(string path, string value, long modRevision, long lease = 0) =>
         When([HasVersion(path, modRevision)], [Put(path, value, lease), ReadOp(path)], [ReadOp(path)]);
 
     /// <summary>
-    /// Writes or deletes a key that has this version, while the leader key is the one of this <paramref name="term"/>. The request may arrive long
-    /// after the decision, when another leader has relied on what the key says.
+    /// Writes or deletes a key, provided that it has this revision and the leader key still belongs to
+    /// <paramref name="term"/>.
     /// </summary>
-    /// <param name="value">Null: delete the key.</param>
-    /// <param name="modRevision">0: the key is absent.</param>
+    /// <param name="value">The new value, or null to delete the key.</param>
+    /// <param name="modRevision">The expected revision; 0 means that the key is absent.</param>
+    /// <remarks>
+    /// The request may reach etcd long after the decision, when another leader has already relied on the old value.
+    /// </remarks>
     public static TxnRequest SetWhileLeading(
         string path,
         string? value,
@@ -97,9 +107,9 @@ internal static class EtcdTransactions
             [ReadOp(path)]
         );
 
-    /// <summary>Binds the leader key to another lease if it still has this name.</summary>
-    /// <param name="createRevision">If known: only if the key was never deleted since.</param>
-    /// <param name="mayCreate">If nobody holds it any more, take it again, in the same transaction.</param>
+    /// <summary>Attaches the leader key to another lease, provided that the key still contains this name.</summary>
+    /// <param name="createRevision">If not null, the key must not have been deleted since this revision.</param>
+    /// <param name="mayCreate">Whether the same transaction creates the key if it does not exist.</param>
     public static TxnRequest Move(string path, string name, long lease, long? createRevision, bool mayCreate)
     {
         var isOurs = createRevision is { } revision
@@ -109,19 +119,19 @@ internal static class EtcdTransactions
         return When(isOurs, [Put(path, name, lease), ReadOp(path)], [otherwise]);
     }
 
-    /// <summary>Deletes if the key still holds this value, on this lease.</summary>
+    /// <summary>Deletes a key, provided that it has this value and this lease.</summary>
     public static TxnRequest DeleteIfHolds(string path, string value, long lease) =>
         When([HoldsValue(path, value), HangsOn(path, lease)], [DeleteOp(path)], [ReadOp(path)]);
 
     public static TxnRequest Delete(string path) => When([], [DeleteOp(path)], []);
 
-    /// <summary>Deletes if the key has this version.</summary>
+    /// <summary>Deletes a key, provided that it has this revision.</summary>
     public static TxnRequest DeleteAt(string path, long modRevision) =>
         When([HasVersion(path, modRevision)], [DeleteOp(path)], [ReadOp(path)]);
 
     /// <summary>
-    /// Reads one of the cluster's keys and writes nothing, because no key was ever created at a revision below zero. But etcd allows it only to
-    /// a user who may write the leader key.
+    /// Builds a transaction that tests whether the user may read the cluster's keys and write the leader key. The write
+    /// never runs, because no key has a negative create revision, but etcd checks the permissions for both branches.
     /// </summary>
     public static TxnRequest NameLeader(DcsKeys keys)
     {
@@ -130,14 +140,14 @@ internal static class EtcdTransactions
         return When(
             [WasCreatedAt(keys.LeaderPath, -1)],
             [Put(keys.LeaderPath, "", lease: 0)],
-            [new() { RequestRange = read }]
+            [new RequestOp { RequestRange = read }]
         );
     }
 
-    /// <summary>Did a put or delete happen, in the transaction or in the one nested in it?</summary>
+    /// <summary>Returns whether the transaction, or the transaction nested in it, applied its write.</summary>
     public static bool TookEffect(TxnResponse response) => response.Succeeded || (Nested(response)?.Succeeded ?? false);
 
-    /// <summary>The key as the transaction left it; null when it is absent.</summary>
+    /// <summary>Returns the key as of the end of the transaction, or null if it is absent.</summary>
     public static KeyValue? KeyAfter(TxnResponse response)
     {
         var answers = (Nested(response) ?? response).Responses;
@@ -205,7 +215,7 @@ internal static class EtcdTransactions
     private static RequestOp Put(string path, string value, long lease) =>
         new()
         {
-            RequestPut = new()
+            RequestPut = new PutRequest
             {
                 Key = Bytes(path),
                 Value = Bytes(value),
@@ -213,13 +223,17 @@ internal static class EtcdTransactions
             },
         };
 
-    private static RequestOp DeleteOp(string path) => new() { RequestDeleteRange = new() { Key = Bytes(path) } };
+    private static RequestOp DeleteOp(string path) =>
+        new() { RequestDeleteRange = new DeleteRangeRequest { Key = Bytes(path) } };
 
     private static RequestOp ReadOp(string path) => new() { RequestRange = Read(path) };
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
-    /// <summary>The first key after all that begin with the prefix. A prefix ends with a slash, so its last byte can grow.</summary>
+    /// <summary>
+    /// Returns the exclusive end of the key range with this prefix. The prefix ends with a slash, so incrementing its
+    /// last byte cannot overflow.
+    /// </summary>
     private static ByteString EndOf(string prefix)
     {
         var bytes = Encoding.UTF8.GetBytes(prefix);

@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>Keeps the cache current with one watch session after the other, and knows how long it may be used.</summary>
+/// <summary>
+/// Keeps the <see cref="KeyCache"/> current by running an <see cref="EtcdWatchSession"/> and starting a new one
+/// whenever it ends.
+/// </summary>
 internal sealed class EtcdWatch : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(0.1);
@@ -27,41 +30,37 @@ internal sealed class EtcdWatch : IAsyncDisposable
     private volatile int _failure = (int)DcsFailure.TimedOut;
     private bool _wasFresh;
 
-    public EtcdWatch(
-        EtcdClient client,
-        EtcdPicture picture,
-        KeyCache cache,
-        DcsKeys keys,
-        TimeProvider clock,
-        ILogger log
-    )
+    public EtcdWatch(EtcdClient client, EtcdPicture picture, TimeProvider clock, ILogger log)
     {
         _client = client;
         _connection = client.Connection;
-        _members = new(_connection, log);
+        _members = new EtcdMembers(_connection, log);
         _picture = picture;
-        _cache = cache;
-        _keys = keys;
+        _cache = picture.Cache;
+        _keys = picture.Keys;
         _clock = clock;
         _log = log;
         _picture.Confirmed += NoteFreshness;
     }
 
-    /// <summary>Raised when the picture became available or was lost.</summary>
+    /// <summary>Raised when the cache becomes usable or too old to use.</summary>
     public event Action<DcsChange>? Changed;
 
-    /// <summary>Signals whenever the cache was found to be current.</summary>
+    /// <summary>Completes when the cache is next confirmed, or when the timing settings change.</summary>
     public Task NextKnown => _picture.Next;
 
-    /// <summary>The cache, if it was known to be current a short time ago.</summary>
-    /// <exception cref="InvalidOperationException">The watch ended because of a mistake in this program.</exception>
+    /// <summary>The cached cluster state if it was confirmed recently enough; otherwise the last failure.</summary>
+    /// <exception cref="InvalidOperationException">The watch has failed because of an internal error.</exception>
     public DcsReading Latest
     {
         get
         {
             if (_running.IsFaulted)
             {
-                throw new InvalidOperationException("the watch of the store broke", _running.Exception.InnerException);
+                throw new InvalidOperationException(
+                    "the etcd watch failed because of an internal error",
+                    _running.Exception.InnerException
+                );
             }
 
             return _picture.CurrentAt is { } at && IsFresh(at)
@@ -86,7 +85,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The normal end.
+            // Cancellation is the normal way for the watch to end.
         }
 
         _stop.Dispose();
@@ -117,7 +116,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
 
                 NoteFreshness();
 
-                // After a session that lasted for a while, the next may begin soon. Otherwise there is a pause, so that etcd is not flooded.
+                // Back off between short sessions, so that etcd is not flooded. A long session resets the backoff.
                 pause = _connection.Now - began > LongestPause ? FirstPause : pause;
                 await Task.Delay(pause, _clock, stop);
                 pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
@@ -125,18 +124,21 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The error is not lost: the next caller gets it, and is woken for that.
+            // Wake the HA loop. Its next read of the cluster state throws with this exception as the cause.
             DcsLog.WatchBroken(_log, e, _keys.Prefix);
             Changed?.Invoke(DcsChange.Availability);
             throw;
         }
     }
 
-    /// <summary>Runs one session. It does not rely on the session to end: a session without current keys for too long is abandoned.</summary>
+    /// <summary>
+    /// Runs one session. A session that makes no progress for too long is canceled, and is abandoned if it ignores the
+    /// cancellation.
+    /// </summary>
     private async Task<GrpcStatus> SessionAsync(EtcdEndpoint endpoint, CancellationToken left, CancellationToken stop)
     {
         var ending = CancellationTokenSource.CreateLinkedTokenSource(stop, left);
-        var session = new EtcdWatchSession(_connection, _members, _picture, _cache, _keys, endpoint, _clock, _log);
+        var session = new EtcdWatchSession(_connection, _members, _picture, endpoint, _clock, _log);
         var running = session.RunAsync(ending);
         var began = _connection.Now;
         var warned = false;
@@ -153,6 +155,8 @@ internal sealed class EtcdWatch : IAsyncDisposable
             if (warned)
             {
                 DcsLog.WatchLeftBehind(_log, _keys.Prefix, endpoint.ToString(), session.Phase);
+
+                // Observe any later exception of the abandoned session.
                 _ = running.ContinueWith(
                     late => late.Exception?.Handle(_ => true),
                     CancellationToken.None,
@@ -160,7 +164,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
                     TaskScheduler.Default
                 );
                 stop.ThrowIfCancellationRequested();
-                return GrpcStatus.TimedOut($"the watch did not end ({session.Phase})");
+                return GrpcStatus.TimedOut($"the watch did not stop when canceled ({session.Phase})");
             }
 
             warned = true;
@@ -178,7 +182,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            return GrpcStatus.Unconfirmed("another endpoint is in use now");
+            return GrpcStatus.Unconfirmed("the client has switched to another endpoint");
         }
         finally
         {

@@ -7,61 +7,62 @@ using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>One linearizable read of all keys and the watch from that revision on, at one endpoint, for as long as both can be trusted.</summary>
+/// <summary>
+/// Reads all keys from one endpoint, and then watches them from that revision until the watch fails or can no longer be
+/// trusted.
+/// </summary>
 /// <remarks>
+/// A watch without events can mean an idle cluster, a dead connection, or a member without a quorum. The session
+/// therefore repeats the linearizable read whenever there has been none for <see cref="EtcdTiming.CheckEvery"/>. The
+/// session ends if that read fails, or if the watch does not deliver a change that a read has found.
 /// <para>
-/// A watch that delivers nothing may be a quiet cluster, a dead connection, or a member without a quorum. So the keys are read again,
-/// linearizably, when nobody has done so for <see cref="EtcdTiming.CheckEvery"/>. Then the cache is current as of the sending of that read. The
-/// watch must also deliver every change that a read has shown. If it does not, or if the read is not answered in the time of one try, the
-/// session ends.
+/// Watch progress requests are no substitute: before etcd 3.4.25 and 3.5.8 their responses can overtake events, etcd's
+/// gRPC proxy does not support them, and they do not prove a quorum. HTTP/2 pings test only the connection, and etcd
+/// closes connections that ping often.
 /// </para>
-/// <para>Why not progress requests: before 3.4.25 and 3.5.8 their answer may overtake events, etcd's own gRPC proxy does not
-/// support them, and they say nothing about a member's quorum. HTTP/2 pings prove the connection, not the watch, and etcd
-/// closes connections that ping often.</para>
 /// </remarks>
 internal sealed class EtcdWatchSession(
     EtcdConnection connection,
     EtcdMembers members,
     EtcdPicture picture,
-    KeyCache cache,
-    DcsKeys keys,
     EtcdEndpoint endpoint,
     TimeProvider clock,
     ILogger log
 )
 {
-    private static readonly GrpcStatus Replaced = GrpcStatus.Unconfirmed(
-        "another cluster answers, or this one was restored"
-    );
+    private static readonly GrpcStatus Replaced = GrpcStatus.Unconfirmed("etcd was replaced or restored");
 
     private long _deliveredAt;
     private long _checkedAt;
     private volatile string _phase = "reading the keys";
 
-    /// <summary>What it does now, for the operator.</summary>
+    /// <summary>The current step of the session, for log messages.</summary>
     public string Phase => _phase;
 
-    /// <summary>When it last saw to the cache and the watch.</summary>
+    /// <summary>
+    /// When the verification loop last ran. <see cref="EtcdWatch"/> uses this to detect a stuck session.
+    /// </summary>
     public Instant CheckedAt => new(Interlocked.Read(ref _checkedAt));
 
-    /// <returns>Why it ended.</returns>
-    /// <exception cref="OperationCanceledException"><paramref name="ending"/> was cancelled by another.</exception>
-    public async Task<GrpcStatus> RunAsync(CancellationTokenSource ending)
+    /// <summary>Runs the session until it fails.</summary>
+    /// <returns>The reason why the session ended.</returns>
+    /// <exception cref="OperationCanceledException">The caller canceled <paramref name="cancellation"/>.</exception>
+    public async Task<GrpcStatus> RunAsync(CancellationTokenSource cancellation)
     {
         var attempt = new EtcdAttempt(endpoint, connection.Now + connection.TryTime);
-        var reply = await ReadAsync(attempt, ending.Token);
+        var reply = await ReadAsync(attempt, cancellation.Token);
         if (reply.Message is not { Header.Revision: var revision, Epoch: var epoch })
         {
             return reply.Status;
         }
 
-        // The watch does not have to deliver what is already known.
+        // The watch does not need to deliver the changes that this read has found.
         NoteDelivery();
         _phase = "opening the watch";
         var opened = await connection.WatchAsync(
-            EtcdTransactions.Watch(keys.Prefix, revision + 1),
+            EtcdTransactions.Watch(picture.Keys.Prefix, revision + 1),
             attempt,
-            ending.Token
+            cancellation.Token
         );
         if (opened.Message is not { } stream)
         {
@@ -70,17 +71,18 @@ internal sealed class EtcdWatchSession(
 
         using (stream)
         {
-            DcsLog.WatchStarted(log, keys.Prefix, endpoint.ToString(), revision);
-            var reading = ReadEventsAsync(stream, epoch, revision, ending.Token);
-            var checking = CheckAsync(epoch, ending.Token);
+            DcsLog.WatchStarted(log, picture.Keys.Prefix, endpoint.ToString(), revision);
+            var reading = ReadEventsAsync(stream, epoch, revision, cancellation.Token);
+            var checking = CheckAsync(epoch, cancellation.Token);
             _phase = "watching";
             var ended = await Task.WhenAny(reading, checking);
 
-            // We may be running inside somebody's cancellation callback. Disposing a token source waits for callbacks that run elsewhere,
-            // and two that wait for each other wait for ever: so leave that stack first, here and before the stream is disposed.
+            // This code may be running inside a cancellation callback. Disposing a token source waits for callbacks on
+            // other threads, which can deadlock. Yield to leave the callback, both here and before the stream is
+            // disposed.
             await Task.Yield();
-            _phase = "cancelling";
-            await ending.CancelOnPumpOrPoolAsync();
+            _phase = "canceling";
+            await cancellation.CancelOnPumpOrPoolAsync();
             _phase = $"ending (events {reading.Status}, checks {checking.Status})";
             await Task.WhenAll(Settled(reading), Settled(checking));
             await Task.Yield();
@@ -105,12 +107,14 @@ internal sealed class EtcdWatchSession(
                 return reply.Status;
             }
 
-            if (connection.Guard.Judge(response.Header, new(epoch, Term: 0), isLinearizableRead: false) is { } fault)
+            var sessionTerm = new KnownTerm(epoch, Term: 0);
+            if (connection.Guard.Judge(response.Header, sessionTerm, isLinearizableRead: false) is { } fault)
             {
                 return fault;
             }
 
-            // etcd accepts a watch from a revision that it has not reached, and delivers nothing until then.
+            // etcd accepts a watch that starts at a future revision, and delivers nothing until it reaches that
+            // revision.
             var isBehindRead = response.Header is { Revision: > 0 } header && header.Revision < readRevision;
             if (isBehindRead || connection.Guard.Epoch != epoch)
             {
@@ -119,11 +123,12 @@ internal sealed class EtcdWatchSession(
 
             if (response.Canceled)
             {
-                // Compaction, a lost permission or token: whatever it was, the next session begins with a range.
+                // Possible causes are a compaction, a revoked permission or an expired token. The next session recovers
+                // by reading all keys again.
                 return GrpcStatus.Unconfirmed(
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"etcd ended the watch: {response.CancelReason} (compacted up to {response.CompactRevision})"
+                        $"etcd canceled the watch: {response.CancelReason} (compacted up to revision {response.CompactRevision})"
                     )
                 );
             }
@@ -131,11 +136,11 @@ internal sealed class EtcdWatchSession(
             events.AddRange(response.Events.Select(Happened));
             if (response.Fragment || events.Count == 0)
             {
-                // A fragment is a part of one revision. Half of a transaction must not be shown.
+                // Wait for the remaining fragments, so that the cache never shows part of a transaction.
                 continue;
             }
 
-            cache.Apply(events);
+            picture.Cache.Apply(events);
             events.Clear();
             NoteDelivery();
         }
@@ -143,11 +148,14 @@ internal sealed class EtcdWatchSession(
 
     private (string Name, long Revision, StoredKey? Key) Happened(Event happened)
     {
-        var stored = EtcdTransactions.Stored(happened.Kv, keys.Prefix);
+        var stored = EtcdTransactions.Stored(happened.Kv, picture.Keys.Prefix);
         return (stored.Name, stored.ModRevision, happened.Type == Event.Types.EventType.Put ? stored : null);
     }
 
-    /// <summary>Keeps the cache current and checks the watch. Ends when one of them fails, or when this is not known.</summary>
+    /// <summary>
+    /// Periodically refreshes the cache and verifies that the watch delivers every change. Returns when a read fails or
+    /// a change is overdue.
+    /// </summary>
     private async Task<GrpcStatus> CheckAsync(long epoch, CancellationToken ending)
     {
         Instant? owedSince = null;
@@ -161,20 +169,21 @@ internal sealed class EtcdWatchSession(
                 return Replaced;
             }
 
-            owedSince =
-                IsOwed(owedSince) ? owedSince
-                : IsOwed(picture.NewsAt) ? picture.NewsAt
-                : null;
+            if (!IsOwed(owedSince))
+            {
+                owedSince = IsOwed(picture.NewsAt) ? picture.NewsAt : null;
+            }
+
             var dueAt = (owedSince + connection.TryTime) ?? Instant.Never;
             await changed
                 .WaitAsync(Instant.Min(dueAt, ReadAt).WaitFrom(connection.Now), clock, ending)
                 .ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
-                ); // it looks again in either case
+                ); // A timeout is not an error here.
             ending.ThrowIfCancellationRequested();
             if (dueAt <= connection.Now && IsOwed(owedSince))
             {
-                return GrpcStatus.TimedOut("the watch does not deliver what a read has shown");
+                return GrpcStatus.TimedOut("the watch did not deliver a change that a read has found");
             }
 
             if (
@@ -187,10 +196,12 @@ internal sealed class EtcdWatchSession(
         }
     }
 
-    /// <summary>When the keys are to be read again, unless a renewal does so before.</summary>
+    /// <summary>When the next read is due, unless a lease renewal reads the keys earlier.</summary>
     private Instant ReadAt => (picture.CurrentAt ?? Instant.Zero) + connection.Timing.CheckEvery;
 
-    /// <summary>Whether a read has shown a change by this instant that the watch has not delivered yet.</summary>
+    /// <summary>
+    /// Returns whether the watch has delivered nothing since a read found a change at the given instant.
+    /// </summary>
     private bool IsOwed(Instant? newsAt) => newsAt is { } at && at.Ticks > Interlocked.Read(ref _deliveredAt);
 
     private void NoteDelivery() => Interlocked.Exchange(ref _deliveredAt, connection.Now.Ticks);
@@ -205,7 +216,7 @@ internal sealed class EtcdWatchSession(
             ending
         );
 
-    /// <summary>Waits until a task has ended. Its result is used elsewhere, or it was cancelled.</summary>
+    /// <summary>Waits for a task to complete, and ignores its exception or cancellation.</summary>
     private static async Task Settled(Task task) =>
         await task.ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext

@@ -3,11 +3,11 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>How a write ended, and what it left.</summary>
-/// <param name="Revision">Of the store at the answer; 0 without one.</param>
-/// <param name="Key">The key afterwards; null when absent or not known.</param>
+/// <summary>The outcome of a write to etcd.</summary>
+/// <param name="Revision">The etcd revision in the response; 0 if there was no response.</param>
+/// <param name="Key">The key after the write; null if it is absent or unknown.</param>
 internal readonly record struct EtcdWrite(WriteOutcome Outcome, long Revision, StoredKey? Key)
 {
-    public static readonly EtcdWrite Unknown = new(WriteOutcome.Unknown, 0, null);
-    public static readonly EtcdWrite Denied = new(WriteOutcome.Denied, 0, null);
+    public static readonly EtcdWrite Unknown = new(WriteOutcome.Unknown, Revision: 0, Key: null);
+    public static readonly EtcdWrite Denied = new(WriteOutcome.Denied, Revision: 0, Key: null);
 }

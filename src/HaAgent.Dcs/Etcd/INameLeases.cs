@@ -4,21 +4,22 @@ namespace HaAgent.Dcs.Etcd;
 
 /// <summary>The remaining time of a lease.</summary>
 /// <param name="Remaining">Rounded down to whole seconds; zero or negative if the lease has expired.</param>
-/// <param name="RaftTerm">Of the answer. A new etcd leader restarts the TTL of every lease.</param>
+/// <param name="RaftTerm">The Raft term in the response. A new etcd leader restarts the TTL of every lease.</param>
 public sealed record LeaseTimeToLive(TimeSpan Remaining, ulong RaftTerm);
 
-/// <summary>The leases of other processes that hold keys with this member's name.</summary>
+/// <summary>The DCS operations with which a starting agent checks whether another agent uses its member name.</summary>
 public interface INameLeases
 {
     /// <summary>
-    /// While set, this process does not write the member key, acquire the leader lock, or touch a leader key on a
-    /// lease that is not its own.
+    /// Whether another agent may be using this member name. While true, this process does not write the member key,
+    /// acquire the leader lock, or modify a leader key that is attached to another process's lease.
     /// </summary>
     bool IsNameUnclear { get; set; }
 
     /// <summary>
-    /// Declares that these leases are those of an earlier agent of this node, and clears <see cref="IsNameUnclear"/>.
-    /// From now on, any other lease seen on this member's key is taken to be that of a second agent.
+    /// Records that these leases belong to earlier agent processes of this node, and clears
+    /// <see cref="IsNameUnclear"/>. Any other lease that appears on this member's key is then attributed to a second
+    /// agent.
     /// </summary>
     void Inherit(IEnumerable<long> leases);
 

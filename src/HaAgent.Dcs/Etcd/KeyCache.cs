@@ -4,11 +4,14 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>What is known of the cluster's keys: a range read, moved forward by watch events and by our own writes.</summary>
+/// <summary>
+/// Caches the keys of the cluster. Range reads, watch events and this process's own writes update the cache.
+/// Thread-safe.
+/// </summary>
 /// <remarks>
-/// A key only moves forward in revisions. Own writes are applied when they are answered and may be ahead of the watch; until
-/// the watch has caught up they are kept apart, so that neither an older event nor an older range undoes them.
-/// Safe for concurrent use.
+/// A cached key never goes back to an older revision. The result of a write is applied immediately and may be ahead of
+/// the watch. Its revision is tracked until the watch catches up, so that an older event or range read cannot undo the
+/// write.
 /// </remarks>
 internal sealed class KeyCache(NodeName self)
 {
@@ -17,10 +20,10 @@ internal sealed class KeyCache(NodeName self)
     private readonly Lock _lock = new();
     private readonly Dictionary<string, StoredKey> _keys = new(StringComparer.Ordinal);
 
-    /// <summary>Keys that are ahead of the watch, by the revision at which we know them; the key may be absent then.</summary>
+    /// <summary>The keys that are ahead of the watch, including deleted ones, each with its known revision.</summary>
     private readonly Dictionary<string, long> _ahead = new(StringComparer.Ordinal);
 
-    /// <summary>Own writes whose answer is awaited; null: a delete.</summary>
+    /// <summary>The values of this process's writes that are in flight. A null value is a deletion.</summary>
     private readonly Dictionary<string, string?> _own = new(StringComparer.Ordinal);
 
     /// <summary>Every lease on which this member's key was seen, whichever process wrote it.</summary>
@@ -34,7 +37,7 @@ internal sealed class KeyCache(NodeName self)
     private ClusterState? _state;
     private ClusterState? _lastParsed;
 
-    /// <summary>Raised after a change by somebody else, and after a change that matters whoever made it.</summary>
+    /// <summary>Raised after a change that the HA loop must react to.</summary>
     public event Action<DcsChange>? Changed;
 
     public ClusterState State
@@ -64,7 +67,9 @@ internal sealed class KeyCache(NodeName self)
         }
     }
 
-    /// <summary>Whether this member's key was ever seen on the lease, even if it was overwritten since.</summary>
+    /// <summary>
+    /// Returns whether this member's key was ever attached to the lease, even if it has been overwritten since.
+    /// </summary>
     public bool HasHeldMemberKey(long lease)
     {
         lock (_lock)
@@ -73,11 +78,12 @@ internal sealed class KeyCache(NodeName self)
         }
     }
 
-    /// <summary>Replaces everything by the keys that were read at <paramref name="revision"/>.</summary>
+    /// <summary>Replaces the content with the keys that were read at <paramref name="revision"/>.</summary>
     /// <param name="epoch">
-    /// If it is another one than before, the old content is from another cluster, or from a past that etcd does not know any more.
+    /// The <see cref="TermGuard.Epoch"/> of the read. A higher epoch means that etcd was replaced or restored, so the
+    /// cached revisions no longer apply.
     /// </param>
-    /// <returns>True when it brought something that was not known before.</returns>
+    /// <returns>Whether the read differed from the cache.</returns>
     public bool Rebuild(IEnumerable<StoredKey> keys, long revision, long epoch, ulong clusterId = 0)
     {
         var change = DcsChange.None;
@@ -114,8 +120,8 @@ internal sealed class KeyCache(NodeName self)
         return foundNews;
     }
 
-    /// <summary>Events of the watch, in the order of their revisions; none of a revision may be missing.</summary>
-    /// <param name="events">Name, revision, and the key as put; null when deleted.</param>
+    /// <summary>Applies watch events. They must be in revision order and include all events of each revision.</summary>
+    /// <param name="events">The name, the revision, and the new key (null for a deletion) of each event.</param>
     public void Apply(IReadOnlyList<(string Name, long Revision, StoredKey? Key)> events)
     {
         var change = DcsChange.None;
@@ -123,27 +129,30 @@ internal sealed class KeyCache(NodeName self)
         {
             foreach (var (name, revision, key) in events)
             {
-                // A read has already shown the older ones.
+                // Skip events that are older than what a read or a write has already stored.
                 if (revision > _revision && revision >= _ahead.GetValueOrDefault(name))
                 {
                     change |= Replace(name, key);
                 }
             }
 
-            // The revision in the header would be too high: a watch that catches up gets the events in parts, all with the newest revision.
+            // Use the revision of the last event, not the one in the response header. A watch that is catching up
+            // receives the events in batches, and every header contains the newest revision.
             Advance(events[^1].Revision);
         }
 
         Raise(change);
     }
 
-    /// <summary>A key as an answer outside the watch showed it at <paramref name="revision"/>; null: absent then.</summary>
+    /// <summary>
+    /// Stores a key from the response to a write. A null key was absent at <paramref name="revision"/>.
+    /// </summary>
     public void Learn(string name, StoredKey? key, long revision)
     {
         var change = DcsChange.None;
         lock (_lock)
         {
-            // The watch, or a later answer, may have come first.
+            // The watch or a later response may already have stored a newer revision.
             if (revision > _revision && revision >= _ahead.GetValueOrDefault(name))
             {
                 change = Replace(name, key);
@@ -154,7 +163,10 @@ internal sealed class KeyCache(NodeName self)
         Raise(change);
     }
 
-    /// <summary>Announces an own write, so that its event in the watch does not wake the loop for a change that we made ourselves.</summary>
+    /// <summary>
+    /// Registers a write by this process until the result is disposed, so that the resulting watch event does not wake
+    /// the HA loop.
+    /// </summary>
     public IDisposable BeginOwn(string name, string? value)
     {
         lock (_lock)
@@ -210,15 +222,17 @@ internal sealed class KeyCache(NodeName self)
             return true;
         }
 
+        var hasNewValue = before?.Value != now?.Value;
+        var hasNewIdentity = before?.CreateRevision != now?.CreateRevision || before?.Lease != now?.Lease;
+        var isOwnMemberKey = name == DcsKeys.Member(self) && now is { Lease: not 0 };
         return name switch
         {
-            // The same name on another lease, or in a key that was created again, must count as another leader.
-            DcsKeys.Leader => before?.Value != now?.Value
-                || (!isOwn && (before?.CreateRevision != now?.CreateRevision || before?.Lease != now?.Lease)),
+            // A recreated key or another lease means a new leader, even if the name is the same.
+            DcsKeys.Leader => hasNewValue || (!isOwn && hasNewIdentity),
 
-            // Requests and settings are also written by this process, but by its REST API and not by the loop.
-            DcsKeys.Failover or DcsKeys.Config => before?.Value != now?.Value,
-            _ => before?.Value != now?.Value && !isOwn && !(name == DcsKeys.Member(self) && now is { Lease: not 0 }),
+            // This process writes these keys from the REST API, so the HA loop must be notified of own writes too.
+            DcsKeys.Failover or DcsKeys.Config => hasNewValue,
+            _ => hasNewValue && !isOwn && !isOwnMemberKey,
         };
     }
 

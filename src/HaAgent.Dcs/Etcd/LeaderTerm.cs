@@ -1,6 +1,9 @@
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>One time of holding the leader key, from its creation to its end.</summary>
-/// <param name="Lease">The own lease that the key hangs on.</param>
-/// <param name="CreateRevision">Another one means that the key was gone in between, so another may have led.</param>
+/// <summary>Identifies one uninterrupted period in which this process holds the leader lock.</summary>
+/// <param name="Lease">The lease to which the leader key is attached.</param>
+/// <param name="CreateRevision">
+/// The create revision of the leader key. A different revision means that the key was deleted in between, so another
+/// node may have been leader.
+/// </param>
 internal sealed record LeaderTerm(long Lease, long CreateRevision);

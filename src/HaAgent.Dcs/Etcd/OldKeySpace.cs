@@ -9,32 +9,38 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>What etcd's old v2 protocol shows of a cluster. Its keys are separate from those of v3, and a v3 client never sees them.</summary>
+/// <summary>
+/// Whether a cluster has keys in etcd's v2 key space, which is separate from the v3 key space and invisible to v3
+/// clients.
+/// </summary>
 public abstract record OldKeys
 {
     private OldKeys() { }
 
-    /// <summary>There are none. A member that serves the protocol said so, or no member serves it.</summary>
+    /// <summary>
+    /// There are no v2 keys: a member that serves the v2 API has confirmed it, or no member serves that API.
+    /// </summary>
     public sealed record None : OldKeys;
 
-    /// <param name="Url">Where they were seen.</param>
+    /// <summary>The cluster has v2 keys.</summary>
+    /// <param name="Url">The URL that returned the keys.</param>
     public sealed record Found(string Url) : OldKeys;
 
-    /// <summary>Neither yes nor no.</summary>
+    /// <summary>The check was inconclusive.</summary>
     public sealed record Unclear(string Why) : OldKeys;
 }
 
-/// <summary>Asks every member for a cluster's keys by the v2 protocol, which is plain HTTP and JSON.</summary>
+/// <summary>Queries all etcd members for a cluster's keys through the v2 API, which uses HTTP and JSON.</summary>
 /// <remarks>
-/// Each member has its own switch for the protocol (<c>--enable-v2</c>), but all members store the same keys. A member that does not serve the
-/// protocol says nothing about them. The answer of one that does is enough, if it is asked for a quorum's answer.
+/// The v2 API is enabled per member (<c>--enable-v2</c>), but all members store the same keys. A member without the API
+/// gives no information, and one quorum read from a member with the API is conclusive.
 /// </remarks>
 internal static class OldKeySpace
 {
-    private const int KeyNotFound = 100; // etcd's own error code, in a 404
-    private const int LongestAnswer = 1 << 24; // bytes; a cluster's keys are some thousands
+    private const int KeyNotFound = 100; // The errorCode in the body of etcd's 404 response.
+    private const int LongestAnswer = 1 << 24; // The keys of a cluster total a few kilobytes.
 
-    /// <summary>The answer of one member. If it has several addresses, the first value in this list wins.</summary>
+    /// <summary>The result from one member. If the member has several addresses, the lowest value applies.</summary>
     internal enum Answer
     {
         HasKeys,
@@ -43,12 +49,19 @@ internal static class OldKeySpace
         Unclear,
     }
 
-    /// <summary>The addresses of each member that runs.</summary>
-    /// <param name="answered">The address that gave the list. It belongs to that member, whatever addresses the member publishes.</param>
-    /// <param name="isProxy">Any member may be behind that address, so its answer is an additional one.</param>
+    /// <summary>Returns the client URLs of each member that has started.</summary>
+    /// <param name="answered">
+    /// The URL that returned the list. It counts as a URL of the responding member, even if that member does not
+    /// advertise it.
+    /// </param>
+    /// <param name="isProxy">
+    /// Whether that URL is a proxy. Any member may be behind a proxy, so the URL is then returned as an additional
+    /// entry.
+    /// </param>
     internal static ImmutableArray<ImmutableArray<Uri>> Addresses(MemberListResponse list, Uri answered, bool isProxy)
     {
-        // If several members publish the same address (etcd's default is http://localhost:2379), it leads to one of them at most.
+        // Ignore a URL that several members advertise, such as etcd's default http://localhost:2379. It reaches at most
+        // one of them.
         var own = list
             .Members.SelectMany(member => member.ClientURLs.Distinct())
             .CountBy(url => url)
@@ -69,6 +82,8 @@ internal static class OldKeySpace
         return isProxy ? [.. members, [answered]] : [.. members];
     }
 
+    /// <summary>Queries all members in parallel and combines their results.</summary>
+    /// <param name="members">The client URLs of each member.</param>
     public static async Task<OldKeys> AskAsync(
         EtcdOptions options,
         ImmutableArray<ImmutableArray<Uri>> members,
@@ -92,21 +107,18 @@ internal static class OldKeySpace
 
         var path =
             "/v2/keys" + string.Join('/', options.Keys.Prefix.TrimEnd('/').Split('/').Select(Uri.EscapeDataString));
-        var answers = await Task.WhenAll(
-                members.Select(async member =>
-                {
-                    var asked = member
-                        .Where(options.Allows)
-                        .Select(url => AskOneAsync(http, new Uri(url, path), either.Token));
-                    var said = await Task.WhenAll(asked).ConfigureAwait(false);
-                    return said.Length > 0
-                        ? said.MinBy(one => one.Answer)
-                        : ("a member", Answer.Unclear, "names no address of its own");
-                })
-            )
-            .ConfigureAwait(false);
+        var answers = await Task.WhenAll(members.Select(QueryMemberAsync)).ConfigureAwait(false);
         stop.ThrowIfCancellationRequested();
         return Verdict(answers);
+
+        async Task<(string Url, Answer Answer, string Detail)> QueryMemberAsync(ImmutableArray<Uri> urls)
+        {
+            var queries = urls.Where(options.Allows).Select(url => AskOneAsync(http, new Uri(url, path), either.Token));
+            var results = await Task.WhenAll(queries).ConfigureAwait(false);
+            return results.Length > 0
+                ? results.MinBy(result => result.Answer)
+                : ("a member", Answer.Unclear, "advertises no usable client URL");
+        }
     }
 
     internal static OldKeys Verdict(IReadOnlyCollection<(string Url, Answer Answer, string Detail)> answers)
@@ -123,14 +135,17 @@ internal static class OldKeySpace
         }
 
         return new OldKeys.Unclear(
-            string.Join("; ", doubtful.Select(a => $"{a.Url}: {a.Detail}").DefaultIfEmpty("etcd names no member"))
+            string.Join("; ", doubtful.Select(a => $"{a.Url}: {a.Detail}").DefaultIfEmpty("etcd lists no members"))
         );
     }
 
-    /// <summary>Only answers of etcd itself are used: a proxy in front of it has pages of its own.</summary>
+    /// <summary>
+    /// Interprets an HTTP response. Anything that is not clearly from etcd, such as the error page of a proxy, is
+    /// inconclusive.
+    /// </summary>
     internal static Answer Judge(int code, string body)
     {
-        if (code == 404 && body.Trim() == "404 page not found")
+        if (code == (int)HttpStatusCode.NotFound && body.Trim() == "404 page not found")
         {
             return Answer.NotServed;
         }
@@ -138,16 +153,8 @@ internal static class OldKeySpace
         try
         {
             using var document = JsonDocument.Parse(body);
-            var root = document.RootElement;
-            return root.ValueKind != JsonValueKind.Object ? Answer.Unclear
-                : code == 404
-                && root.TryGetProperty("errorCode", out var error)
-                && error.TryGetInt32(out var number)
-                && number == KeyNotFound
-                    ? Answer.NoKeys
-                : code == 200 && root.TryGetProperty("node", out var node) && node.ValueKind == JsonValueKind.Object
-                    ? HoldsValue(node) ? Answer.HasKeys
-                        : Answer.NoKeys
+            return document.RootElement.ValueKind == JsonValueKind.Object
+                ? ParseBody((HttpStatusCode)code, document.RootElement)
                 : Answer.Unclear;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -156,18 +163,37 @@ internal static class OldKeySpace
         }
     }
 
+    private static Answer ParseBody(HttpStatusCode status, JsonElement body)
+    {
+        if (status == HttpStatusCode.NotFound && body.TryGetProperty("errorCode", out var error))
+        {
+            return error.TryGetInt32(out var number) && number == KeyNotFound ? Answer.NoKeys : Answer.Unclear;
+        }
+
+        if (
+            status == HttpStatusCode.OK
+            && body.TryGetProperty("node", out var node)
+            && node.ValueKind == JsonValueKind.Object
+        )
+        {
+            return HoldsValue(node) ? Answer.HasKeys : Answer.NoKeys;
+        }
+
+        return Answer.Unclear;
+    }
+
     private static async Task<(string Url, Answer Answer, string Detail)> AskOneAsync(
         HttpClient http,
         Uri url,
-        CancellationToken either
+        CancellationToken cancellationToken
     )
     {
         try
         {
-            using var response = await http.GetAsync(new Uri(url + "?quorum=true&recursive=true"), either)
+            using var response = await http.GetAsync(new Uri(url + "?quorum=true&recursive=true"), cancellationToken)
                 .ConfigureAwait(false);
-            var body = await response.Content.ReadAsStringAsync(either).ConfigureAwait(false);
-            return (url.ToString(), Judge((int)response.StatusCode, body), $"answered {(int)response.StatusCode}");
+            var body = await response.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false);
+            return (url.ToString(), Judge((int)response.StatusCode, body), $"HTTP status {(int)response.StatusCode}");
         }
         catch (HttpRequestException e) when (e.InnerException is SocketException)
         {
@@ -175,7 +201,7 @@ internal static class OldKeySpace
         }
         catch (OperationCanceledException)
         {
-            return (url.ToString(), Answer.Unclear, "no answer in time");
+            return (url.ToString(), Answer.Unclear, "timed out");
         }
         catch (Exception e) when (e is HttpRequestException or IOException)
         {
@@ -183,7 +209,9 @@ internal static class OldKeySpace
         }
     }
 
-    /// <summary>A directory without keys can still exist.</summary>
+    /// <summary>
+    /// Returns whether a node is a key or a directory with a key below it. Empty directories do not count.
+    /// </summary>
     private static bool HoldsValue(JsonElement node) =>
         node.TryGetProperty("dir", out var directory) && directory.ValueKind == JsonValueKind.True
             ? node.TryGetProperty("nodes", out var nodes)

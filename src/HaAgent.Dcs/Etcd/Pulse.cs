@@ -1,6 +1,8 @@
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>A signal for any number of waiters. Take <see cref="Next"/> before you look at the condition.</summary>
+/// <summary>
+/// Wakes any number of waiters. To avoid missing a signal, read <see cref="Next"/> before checking the condition.
+/// </summary>
 internal sealed class Pulse
 {
     private TaskCompletionSource _next = New();
@@ -9,9 +11,10 @@ internal sealed class Pulse
 
     public void Beat() => Interlocked.Exchange(ref _next, New()).TrySetResult();
 
-    // A task of ours: what else hangs on it than an await (a time limit) is run where it ends, on the waiter's pump or pool.
+    // The wrapper task completes on the waiter's synchronization context. Continuations such as the timeout of
+    // WaitAsync therefore run on the waiter's event loop, if it has one.
     private static async Task FollowAsync(Task beat) => await beat;
 
-    // Waiters run by themselves: the code that signals must not run theirs.
+    // Continuations run asynchronously, so that the signaling thread does not run the waiters' code.
     private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -2,7 +2,7 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>How long etcd took to answer single requests. From any thread.</summary>
+/// <summary>Records the round-trip times of etcd requests. Thread-safe.</summary>
 internal sealed class RoundTrips
 {
     private readonly Lock _gate = new();

@@ -3,15 +3,19 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Dcs.Etcd;
 
-/// <summary>What the client knew about the etcd cluster at one moment.</summary>
+/// <summary>The epoch and the Raft term that the client knew at one moment.</summary>
 /// <param name="Term">The highest Raft term seen in this epoch.</param>
 internal readonly record struct KnownTerm(long Epoch, ulong Term);
 
-/// <summary>Tells a lagging etcd member from a cluster that was replaced. Both answer with a lower Raft term.</summary>
+/// <summary>
+/// Tracks the Raft term and the cluster ID in etcd's responses, to distinguish a lagging member from an etcd cluster
+/// that was restored or replaced. Both respond with a lower Raft term.
+/// </summary>
 /// <remarks>
-/// A linearizable read needs a quorum, so its term is at least any term that was known when it was sent. If it is
-/// lower, the cluster was restored or wiped. Any other answer with a lower term may come from a member that was cut off
-/// before the last election, and is rejected. The core acts on a new epoch, so only proof may start one.
+/// A linearizable read needs a quorum, so its term is at least as high as any term that was known when it was sent. If
+/// it is lower, the cluster was restored or wiped. Any other response with a lower term is rejected, because it may
+/// come from a member that missed the last election. The HA loop acts on a new epoch, so only definite proof may start
+/// one.
 /// </remarks>
 internal sealed class TermGuard
 {
@@ -19,7 +23,10 @@ internal sealed class TermGuard
     private ulong _cluster;
     private KnownTerm _known;
 
-    /// <summary>Take this before a request is sent, and pass it to <see cref="Judge"/> with the answer.</summary>
+    /// <summary>
+    /// The current epoch and term. Read this before sending a request, and pass it to <see cref="Judge"/> with the
+    /// response.
+    /// </summary>
     public KnownTerm Known
     {
         get
@@ -31,28 +38,30 @@ internal sealed class TermGuard
         }
     }
 
-    /// <summary>Grows when another cluster answers, or a restored one. The first contact does not change it.</summary>
+    /// <summary>A counter that is incremented whenever etcd is found to have been restored or replaced.</summary>
     public long Epoch => Known.Epoch;
 
     /// <summary>The highest term seen in this epoch.</summary>
     public ulong Term => Known.Term;
 
-    /// <summary>Starts a new epoch because the cluster lost data, unless <paramref name="epoch"/> has ended.</summary>
+    /// <summary>
+    /// Starts a new epoch because etcd has lost data. Does nothing if <paramref name="epoch"/> has already ended.
+    /// </summary>
     public void EndEpoch(long epoch, ResponseHeader proof)
     {
         lock (_lock)
         {
             if (_known.Epoch == epoch)
             {
-                _known = new(epoch + 1, proof.RaftTerm);
+                _known = new KnownTerm(epoch + 1, proof.RaftTerm);
             }
         }
     }
 
-    /// <summary>Checks the header of an answer, and learns the cluster ID and the term from it.</summary>
-    /// <param name="sent"><see cref="Known"/> from before the request was sent.</param>
-    /// <param name="isLinearizableRead">A quorum confirmed the answer after the request was sent.</param>
-    /// <returns>Null if the answer is current; otherwise why it must not be used.</returns>
+    /// <summary>Checks the header of a response, and records its cluster ID and Raft term.</summary>
+    /// <param name="sent">The value of <see cref="Known"/> before the request was sent.</param>
+    /// <param name="isLinearizableRead">Whether a quorum confirmed the response after the request was sent.</param>
+    /// <returns>Null if the response is current; otherwise the reason to reject it.</returns>
     public GrpcStatus? Judge(ResponseHeader? header, KnownTerm sent, bool isLinearizableRead)
     {
         if (header is null || header.ClusterId == 0 || header.RaftTerm == 0)
@@ -64,7 +73,7 @@ internal sealed class TermGuard
         {
             if (sent.Epoch != _known.Epoch)
             {
-                // The answer may be from the old cluster, whose term and revisions would look newer.
+                // The response may come from the old cluster, whose term and revisions would appear newer.
                 return GrpcStatus.Unconfirmed("etcd was replaced or restored while the request was in flight");
             }
 
@@ -73,12 +82,12 @@ internal sealed class TermGuard
             if (!isReplaced && header.RaftTerm < _known.Term)
             {
                 return GrpcStatus.StaleMember(
-                    $"member {header.MemberId:x} is behind: raft term {header.RaftTerm}, seen before: {_known.Term}"
+                    $"etcd member {header.MemberId:x} is lagging: its Raft term is {header.RaftTerm}, but term {_known.Term} has been seen"
                 );
             }
 
             _cluster = header.ClusterId;
-            _known = new(isReplaced ? _known.Epoch + 1 : _known.Epoch, header.RaftTerm);
+            _known = new KnownTerm(isReplaced ? _known.Epoch + 1 : _known.Epoch, header.RaftTerm);
             return null;
         }
     }

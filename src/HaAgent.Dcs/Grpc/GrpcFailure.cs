@@ -3,17 +3,22 @@ using Grpc.Core;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>The exceptions of Grpc.Net.Client as statuses.</summary>
+/// <summary>Converts the exceptions of Grpc.Net.Client to <see cref="GrpcStatus"/> values.</summary>
 internal static class GrpcFailure
 {
-    /// <summary>Failures that another host or the network can cause at any time. All others are mistakes in this program and must be seen.</summary>
+    /// <summary>
+    /// Returns whether the server or the network can cause this exception. Any other exception is a bug and must
+    /// propagate.
+    /// </summary>
     public static bool IsExpected(Exception e) =>
         e is RpcException or HttpRequestException or IOException or ObjectDisposedException;
 
-    /// <param name="timedOutAfter">Null as long as our own deadline has not passed.</param>
+    /// <summary>Converts an expected exception to a status.</summary>
+    /// <param name="timedOutAfter">The timeout of the call if it has elapsed; otherwise null.</param>
     public static GrpcStatus Status(Exception e, TimeSpan? timedOutAfter)
     {
-        // What the library has to say itself has an exception behind it, or is "cancelled": for a reply without a status, and a closed channel.
+        // A status that Grpc.Net.Client generates itself has a DebugException, or is Cancelled (for a response without
+        // a status, or a closed channel). Any other status comes from the server.
         if (e is RpcException { Status: { DebugException: null, StatusCode: not StatusCode.Cancelled } said })
         {
             return new(said.StatusCode, said.Detail, GrpcOrigin.Server);
@@ -26,7 +31,8 @@ internal static class GrpcFailure
             : GrpcStatus.Broken(Cause(e));
     }
 
-    // The innermost message says what is wrong (refused, a certificate). But not when we closed the connection ourselves.
+    // The innermost exception has the most specific message, such as "connection refused", except when this process
+    // closed the connection.
     private static string Cause(Exception e) =>
         e switch
         {

@@ -2,11 +2,19 @@ using System.Net;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>Below Grpc.Net.Client: tells the server how much time a call has, and lets no answer pass that is not gRPC.</summary>
+/// <summary>
+/// An HTTP handler below Grpc.Net.Client that sends the timeout of a call to the server and rejects responses that are
+/// not gRPC.
+/// </summary>
 internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
-    /// <summary>A call's time, which is sent as <c>grpc-timeout</c>.</summary>
-    /// <remarks>The library sends that header only together with a deadline of its own, and counts that one by the wall clock.</remarks>
+    /// <summary>
+    /// The internal header that carries the timeout of a call. This handler renames it to <c>grpc-timeout</c>.
+    /// </summary>
+    /// <remarks>
+    /// Grpc.Net.Client sends <c>grpc-timeout</c> only if it also enforces the deadline, which it measures on the wall
+    /// clock.
+    /// </remarks>
     public const string TimeoutKey = "haagent-timeout";
 
     protected override async Task<HttpResponseMessage> SendAsync(
@@ -16,7 +24,7 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
     {
         if (request.Headers.TryGetValues(TimeoutKey, out var timeout))
         {
-            // The server stops when we stop waiting. So it is less likely that a call has an effect after that.
+            // The server then gives up when the client does, so a call is less likely to take effect after its timeout.
             request.Headers.TryAddWithoutValidation("grpc-timeout", timeout);
             request.Headers.Remove(TimeoutKey);
         }
@@ -34,7 +42,7 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
             return response;
         }
 
-        // The library would turn it into a status that looks like one of etcd.
+        // Grpc.Net.Client would map this response to a gRPC status that appears to come from etcd.
         response.Dispose();
         throw new HttpRequestException(
             $"not a gRPC server: HTTP status {(int)response.StatusCode}, content type {type}"

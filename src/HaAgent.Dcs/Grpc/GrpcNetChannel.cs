@@ -5,26 +5,28 @@ using Grpc.Net.Client;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>A channel of Grpc.Net.Client to one server. It neither calls twice nor chooses another server by itself.</summary>
+/// <summary>A Grpc.Net.Client channel to one server, without automatic retries or load balancing.</summary>
 internal sealed class GrpcNetChannel : IGrpcChannel
 {
-    /// <summary>Bytes. All keys of a cluster are some kilobytes; a much larger answer is not from a cluster of ours.</summary>
+    /// <summary>Far more than the keys of a cluster, which total a few kilobytes.</summary>
     private const int LargestMessage = 64 * 1024 * 1024;
 
     private readonly GrpcChannel _channel;
     private readonly CallInvoker _invoker;
     private readonly TimeProvider _clock;
 
-    /// <param name="clock">Counts how long calls may take.</param>
+    /// <summary>Creates the channel. The connection is opened by the first call.</summary>
+    /// <param name="clock">Measures the timeouts of calls.</param>
     public GrpcNetChannel(Uri server, HttpMessageHandler handler, TimeProvider clock)
     {
         _clock = clock;
         _channel = GrpcChannel.ForAddress(
             server,
-            new()
+            new GrpcChannelOptions
             {
-                // With a client instead of a handler, the library does not use its own load balancing and does not wait before it connects again.
-                HttpClient = new(new GrpcHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan },
+                // Passing an HttpClient instead of a handler disables the library's load balancing and reconnect
+                // backoff.
+                HttpClient = new HttpClient(new GrpcHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan },
                 DisposeHttpClient = true,
                 MaxReceiveMessageSize = LargestMessage,
             }
@@ -55,13 +57,14 @@ internal sealed class GrpcNetChannel : IGrpcChannel
             );
             return GrpcReply<TResponse>.Of(
                 await method
-                    .Call(_invoker, request, new(headers, cancellationToken: either.Token))
+                    .Call(_invoker, request, new CallOptions(headers, cancellationToken: either.Token))
                     .ConfigureAwait(false)
             );
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
-            await Task.Yield(); // leave the stack of the code that cancelled: the next lines dispose tokens
+            // This may be running inside a cancellation callback. Yield before the token sources are disposed.
+            await Task.Yield();
             stop.ThrowIfCancellationRequested();
             return GrpcReply<TResponse>.Failed(
                 GrpcFailure.Status(e, deadline.IsCancellationRequested ? call.Timeout : null)
@@ -76,8 +79,8 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         GrpcNetWatch? watch = null;
         try
         {
-            // Neither token belongs to the watch, which continues after this call.
-            watch = new(
+            // The watch outlives this call, so neither token is passed to it.
+            watch = new GrpcNetWatch(
                 new Watch.WatchClient(_invoker).Watch(Headers(call), cancellationToken: CancellationToken.None)
             );
             await watch.BeginAsync(request, either.Token).ConfigureAwait(false);
@@ -96,9 +99,10 @@ internal sealed class GrpcNetChannel : IGrpcChannel
 
     public void Dispose() => _channel.Dispose();
 
-    // A timer of zero is allowed and a negative one is an error. A call that comes too late just times out.
+    // A timer rejects a negative timeout. A call that starts after its deadline should simply time out.
     private static TimeSpan Positive(TimeSpan timeout) =>
         timeout > TimeSpan.FromMilliseconds(1) ? timeout : TimeSpan.FromMilliseconds(1);
 
-    private static Metadata Headers(GrpcCall call) => call.Token is { } token ? new() { { "token", token } } : [];
+    private static Metadata Headers(GrpcCall call) =>
+        call.Token is { } token ? new Metadata { { "token", token } } : [];
 }

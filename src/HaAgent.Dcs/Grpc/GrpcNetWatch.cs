@@ -3,12 +3,12 @@ using Grpc.Core;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>The watch of a <see cref="GrpcNetChannel"/>.</summary>
+/// <summary>An etcd watch stream on a <see cref="GrpcNetChannel"/>.</summary>
 internal sealed class GrpcNetWatch(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call) : IWatchStream
 {
     private bool _hasUnread;
 
-    /// <summary>Sends the request and waits for the first answer.</summary>
+    /// <summary>Sends the request and waits for the first response.</summary>
     public async Task BeginAsync(WatchRequest request, CancellationToken cancel)
     {
         await call.RequestStream.WriteAsync(request, cancel).ConfigureAwait(false);
@@ -27,7 +27,8 @@ internal sealed class GrpcNetWatch(AsyncDuplexStreamingCall<WatchRequest, WatchR
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
-            await Task.Yield(); // leave the stack of the code that cancelled
+            // This may be running inside a cancellation callback. Yield before the caller disposes token sources.
+            await Task.Yield();
             stop.ThrowIfCancellationRequested();
             return GrpcReply<WatchResponse>.Failed(GrpcFailure.Status(e, timedOutAfter: null));
         }

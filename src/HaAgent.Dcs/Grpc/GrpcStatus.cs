@@ -2,27 +2,27 @@ using Grpc.Core;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>Who made a status. Only a status of the server itself can prove anything.</summary>
+/// <summary>Where a status came from. Only a status from the server can prove anything about the stored data.</summary>
 internal enum GrpcOrigin
 {
     /// <summary>Sent by the server in <c>grpc-status</c>.</summary>
     Server,
 
-    /// <summary>Our own deadline passed.</summary>
+    /// <summary>The client's deadline passed.</summary>
     Deadline,
 
-    /// <summary>No connection, or it broke.</summary>
+    /// <summary>The connection could not be opened, or was lost.</summary>
     Transport,
 
-    /// <summary>An answer that we do not believe, because its member is behind the others.</summary>
+    /// <summary>The client rejected the response because it came from a lagging member.</summary>
     Stale,
 
-    /// <summary>An answer that is correct but does not confirm what the call asked for.</summary>
+    /// <summary>The response is valid, but does not confirm the result of the operation.</summary>
     Unconfirmed,
 }
 
-/// <summary>How a call ended.</summary>
-/// <param name="Message">For people. The program never decides by these words.</param>
+/// <summary>The status of a gRPC call.</summary>
+/// <param name="Message">Text for log messages. Decisions must not depend on it.</param>
 internal readonly record struct GrpcStatus(StatusCode Code, string Message, GrpcOrigin Origin)
 {
     public static readonly GrpcStatus Ok = new(StatusCode.OK, "", GrpcOrigin.Server);
@@ -37,7 +37,7 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
 
     public static GrpcStatus Unconfirmed(string what) => new(StatusCode.Aborted, what, GrpcOrigin.Unconfirmed);
 
-    /// <summary>The same, with the name of who it is about.</summary>
+    /// <summary>Returns this status with the endpoint prepended to the message.</summary>
     public GrpcStatus From(object server) => this with { Message = $"{server}: {Message}" };
 
     public override string ToString() =>
@@ -48,8 +48,8 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
         };
 }
 
-/// <summary>A call's message, or the status that came instead of it.</summary>
-/// <param name="Message">Not null exactly when the status is OK.</param>
+/// <summary>The result of a gRPC call: a response message, or an error status.</summary>
+/// <param name="Message">The response; null unless the status is OK.</param>
 internal readonly record struct GrpcReply<T>(GrpcStatus Status, T? Message)
     where T : class
 {

@@ -5,11 +5,14 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>How connections are made: names, addresses, TLS.</summary>
+/// <summary>Creates the HTTP handlers and TLS options for connections to etcd.</summary>
 internal static class Http2Handlers
 {
-    /// <param name="connectTimeout">For one connection, name resolution and TLS included.</param>
-    /// <param name="tls">Null for plain HTTP/2.</param>
+    /// <summary>Creates a handler that uses no proxy and follows no redirects.</summary>
+    /// <param name="connectTimeout">
+    /// The timeout for opening one connection, including name resolution and the TLS handshake.
+    /// </param>
+    /// <param name="tls">The TLS options; null for plaintext connections.</param>
     public static SocketsHttpHandler Create(TimeSpan connectTimeout, SslClientAuthenticationOptions? tls)
     {
         var handler = new SocketsHttpHandler
@@ -31,7 +34,10 @@ internal static class Http2Handlers
         return handler;
     }
 
-    /// <summary>Tries the addresses of the name one after the other. A dead one must not use up the time of the others.</summary>
+    /// <summary>
+    /// Connects to each address of the host in order. Each address gets an equal share of the timeout, so that an
+    /// unreachable one cannot use it all.
+    /// </summary>
     private static async ValueTask<Stream> ConnectAsync(DnsEndPoint server, TimeSpan timeout, CancellationToken cancel)
     {
         var addresses = IPAddress.TryParse(server.Host, out var literal)
@@ -70,18 +76,21 @@ internal static class Http2Handlers
     }
 
     /// <summary>
-    /// The kernel notices within 8 s that a host is gone. It does not wake the program before that, because a watch may be silent for long.
+    /// Lets the kernel detect an unreachable host within 8 seconds. A watch can be idle for a long time, and TCP
+    /// keepalives test its connection without waking this process.
     /// </summary>
     private static void KeepAlive(Socket socket)
     {
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 5);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
     }
 
-    /// <summary>TLS that trusts the given authorities and nobody else, and shows the client certificate if there is one.</summary>
-    /// <param name="authorities">Null: those of the system.</param>
+    /// <summary>
+    /// Creates TLS options that trust only the given CAs and present the client certificate, if there is one.
+    /// </summary>
+    /// <param name="authorities">The trusted CAs; null to use the system's trust store.</param>
     public static SslClientAuthenticationOptions Tls(
         X509Certificate2Collection? authorities,
         X509Certificate2? client,

@@ -3,9 +3,11 @@ using Grpc.Core;
 
 namespace HaAgent.Dcs.Grpc;
 
-/// <summary>A method of etcd's API that is given one message and answers with one.</summary>
-/// <param name="Call">How the generated client calls it.</param>
-/// <param name="Header">Every answer says which member of which cluster gave it, and in which raft term.</param>
+/// <summary>A unary method of the etcd API.</summary>
+/// <param name="Call">Invokes the method through the generated client.</param>
+/// <param name="Header">
+/// Returns the response header, which contains the cluster ID, the member ID and the Raft term.
+/// </param>
 internal sealed record GrpcMethod<TRequest, TResponse>(
     Func<CallInvoker, TRequest, CallOptions, AsyncUnaryCall<TResponse>> Call,
     Func<TResponse, ResponseHeader?> Header
@@ -13,19 +15,22 @@ internal sealed record GrpcMethod<TRequest, TResponse>(
     where TRequest : class
     where TResponse : class;
 
-/// <summary>What a call carries besides its message.</summary>
-/// <param name="Timeout">From now; when it passes, the HTTP/2 stream is reset and the status is our own deadline's.</param>
-/// <param name="Token">etcd's auth token; null for none.</param>
+/// <summary>The timeout and the credentials of one call.</summary>
+/// <param name="Timeout">
+/// When this time has elapsed, the HTTP/2 stream is reset and the call fails with <see cref="GrpcOrigin.Deadline"/>.
+/// </param>
+/// <param name="Token">The etcd auth token; null for none.</param>
 internal readonly record struct GrpcCall(TimeSpan Timeout, string? Token);
 
-/// <summary>One connection to one server. This interface hides the library that speaks gRPC.</summary>
+/// <summary>A gRPC connection to one etcd server. The simulator has its own implementation.</summary>
 /// <remarks>
-/// Statuses are values, a broken connection and a passed deadline among them. <see cref="OperationCanceledException"/> means
-/// that <c>stop</c> was signalled. Disposing ends every call and closes the connection.
+/// Failures, including connection errors and timeouts, are returned as a status.
+/// <see cref="OperationCanceledException"/> means that the caller canceled. Disposing the channel ends all calls and
+/// closes the connection.
 /// </remarks>
 internal interface IGrpcChannel : IDisposable
 {
-    /// <summary>Sends one message and gets one back.</summary>
+    /// <summary>Sends one request and waits for the response.</summary>
     Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
@@ -35,13 +40,16 @@ internal interface IGrpcChannel : IDisposable
         where TRequest : class
         where TResponse : class;
 
-    /// <summary>Opens a watch and waits for its first answer, at most the call's time.</summary>
+    /// <summary>Opens a watch and waits for its first response. The timeout applies only to this wait.</summary>
     Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, GrpcCall call, CancellationToken stop);
 }
 
-/// <summary>An open watch. One reader at a time.</summary>
+/// <summary>An open watch stream. Reads must not overlap.</summary>
 internal interface IWatchStream : IDisposable
 {
-    /// <summary>The next answer, the first one included, without any deadline; a status when the stream has ended.</summary>
+    /// <summary>
+    /// Returns the next response, starting with the first, or an error status if the stream has ended. There is no
+    /// timeout.
+    /// </summary>
     Task<GrpcReply<WatchResponse>> ReadAsync(CancellationToken stop);
 }

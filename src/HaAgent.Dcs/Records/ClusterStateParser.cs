@@ -4,17 +4,22 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>Turns all keys of a cluster into one state. Unknown keys and fields are ignored. Never throws.</summary>
-/// <remarks>Each invalid key is listed in <see cref="ClusterState.Unreadable"/>.</remarks>
+/// <summary>
+/// Parses all keys of a cluster into a <see cref="ClusterState"/>. Unknown keys and fields are ignored.
+/// </summary>
+/// <remarks>The parser never throws. Each invalid key is listed in <see cref="ClusterState.Unreadable"/>.</remarks>
 public static class ClusterStateParser
 {
-    /// <param name="keys">Names without the cluster's prefix, e.g. <c>members/n0</c>.</param>
+    /// <summary>Parses the keys without a previous state.</summary>
+    /// <param name="keys">The keys, with names relative to the cluster's prefix, such as <c>members/n0</c>.</param>
     public static ClusterState Parse(
         IEnumerable<(string Key, string Value, long ModRevision, long CreateRevision, long Lease)> keys
     ) => Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
 
+    /// <summary>Parses the keys.</summary>
     /// <param name="earlier">
-    /// The previous result, or null. It supplies the last good values, and the members whose keys have not changed.
+    /// The previous result, or null. It supplies the last valid value of an unreadable key, and the parsed members
+    /// whose keys have not changed.
     /// </param>
     internal static ClusterState Parse(
         IEnumerable<StoredKey> keys,
@@ -27,14 +32,14 @@ public static class ClusterStateParser
         StoredKey? Find(string name) => byName.GetValueOrDefault(name);
         var problems = new RecordProblems();
 
-        // Values from before a restore of the DCS may be from another history.
+        // Do not reuse values from before the DCS was restored or replaced.
         var last = earlier?.Epoch == epoch && earlier.Mark.ClusterId == clusterId ? earlier : ClusterState.Empty;
-        return new()
+        return new ClusterState
         {
             Initialize = Find(DcsKeys.Initialize) is { } initialize ? ReadInitialize(initialize, problems) : null,
             Config = Find(DcsKeys.Config) is { } config ? ReadConfig(config, last.Config, problems) : null,
-            ConfigVersion = new(Find(DcsKeys.Config)?.ModRevision ?? 0),
-            InitializeVersion = new(Find(DcsKeys.Initialize)?.ModRevision ?? 0),
+            ConfigVersion = new DcsVersion(Find(DcsKeys.Config)?.ModRevision ?? 0),
+            InitializeVersion = new DcsVersion(Find(DcsKeys.Initialize)?.ModRevision ?? 0),
             Leader = Find(DcsKeys.Leader) is { } leader ? LeaderRecord.Read(leader, problems) : null,
             Members = ReadMembers(byName.Values, last, problems),
             Failover = Find(DcsKeys.Failover) is { } failover
@@ -45,13 +50,13 @@ public static class ClusterStateParser
             Status = StatusRecord.Read(Find(DcsKeys.Status), Find(DcsKeys.LegacyOptime), last.Status, problems),
             RecreatedSlots = RecreatedSlotsRecord.Read(Find(DcsKeys.RecreatedSlots), last.RecreatedSlots, problems),
             Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe, problems) : null,
-            FailsafeVersion = new(Find(DcsKeys.Failsafe)?.ModRevision ?? 0),
+            FailsafeVersion = new DcsVersion(Find(DcsKeys.Failsafe)?.ModRevision ?? 0),
             Timelines = Find(DcsKeys.Timelines) is { } timelines
                 ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
                 : TimelineNumbers.None,
-            Mark = new(clusterId, MarkRevision(byName.Values)),
+            Mark = new DcsMark(clusterId, MarkRevision(byName.Values)),
             Epoch = epoch,
-            Unreadable = problems.All, // last, after all readers have run
+            Unreadable = problems.All, // Must be last: the readers above add to it.
         };
     }
 
@@ -71,10 +76,10 @@ public static class ClusterStateParser
 
     private static ConfigDocument? ReadConfig(StoredKey key, ConfigDocument? last, RecordProblems problems)
     {
-        // A bad setting inside the document is reported as such, and leaves the other settings readable.
+        // Individual settings are validated later, so that one invalid setting does not make the whole key unreadable.
         if (key.Value == last?.Json || DynamicDocument.Parse(key.Value) is not null)
         {
-            return new(key.Value, new(key.ModRevision));
+            return new ConfigDocument(key.Value, new DcsVersion(key.ModRevision));
         }
 
         problems.Add(key, "the value is not a JSON object");

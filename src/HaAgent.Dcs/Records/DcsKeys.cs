@@ -3,7 +3,10 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>Every key name of one cluster: <c>/namespace/scope/...</c>.</summary>
+/// <summary>
+/// The names of a cluster's keys in the DCS. A name is relative to the prefix <c>/namespace/scope/</c>, and a path
+/// includes the prefix.
+/// </summary>
 public sealed class DcsKeys
 {
     internal const string Initialize = "initialize";
@@ -16,22 +19,27 @@ public sealed class DcsKeys
     internal const string Status = "status";
     internal const string Failsafe = "failsafe";
 
-    /// <summary>In a folder that only HaAgent uses: Patroni ignores unknown keys and will never use this name.</summary>
+    /// <summary>Keys that only HaAgent uses are below <c>haagent/</c>. Patroni ignores unknown keys.</summary>
     internal const string Timelines = "haagent/timelines";
 
     internal const string RecreatedSlots = "haagent/recreated_slots";
 
-    /// <summary>Where leaders before Patroni 2.1 wrote their position; read when <c>status</c> is missing.</summary>
+    /// <summary>
+    /// The leader's LSN as Patroni wrote it before version 2.1. It is read only if <c>status</c> is missing.
+    /// </summary>
     internal const string LegacyOptime = "optime/leader";
 
-    /// <param name="namespace">With or without slashes around it: <c>service</c> and <c>/service/</c> are the same.</param>
+    /// <summary>Creates the key names for the cluster <paramref name="scope"/>.</summary>
+    /// <param name="namespace">
+    /// Surrounding slashes are ignored: <c>service</c> and <c>/service/</c> are equivalent.
+    /// </param>
     public DcsKeys(string @namespace, string scope)
     {
         var parts = $"{@namespace}/{scope}".Split('/', StringSplitOptions.RemoveEmptyEntries);
         Prefix = $"/{string.Join('/', parts)}/";
     }
 
-    /// <summary>What all keys of the cluster begin with; it ends with a slash.</summary>
+    /// <summary>The common prefix of all keys of the cluster. It ends with a slash.</summary>
     public string Prefix { get; }
 
     public string LeaderPath => Prefix + Leader;
@@ -61,7 +69,9 @@ public sealed class DcsKeys
     internal static DcsRecord? RecordOf(string name) =>
         Enum.GetValues<DcsRecord>().Where(record => NameOf(record) == name).Cast<DcsRecord?>().FirstOrDefault();
 
-    /// <summary>The member a key belongs to: <c>members/x</c> and nothing deeper.</summary>
+    /// <summary>
+    /// Extracts the member name from a key named <c>members/NAME</c>. Keys at deeper levels do not match.
+    /// </summary>
     internal static bool TryMember(string name, out NodeName member)
     {
         member = NodeName.Nobody;
@@ -74,7 +84,7 @@ public sealed class DcsKeys
             return false;
         }
 
-        member = new(name[Members.Length..]);
+        member = new NodeName(name[Members.Length..]);
         return true;
     }
 
@@ -82,7 +92,7 @@ public sealed class DcsKeys
     internal static bool CountsForMark(string name) =>
         name is Initialize or Config or Status or Sync or History or Timelines;
 
-    /// <summary>What a change of a key means to those who wait.</summary>
+    /// <summary>Returns the kind of notification that a change to this key raises.</summary>
     internal static DcsChange ChangeOf(string name) =>
         name switch
         {

@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>failover</c> key: an operator's request.</summary>
+/// <summary>Parses the <c>failover</c> key, which contains a request for a switchover or failover.</summary>
 internal static class FailoverRecord
 {
     private static readonly FieldRule[] Rules =
@@ -16,23 +17,24 @@ internal static class FailoverRecord
         FieldRule.Text("scheduled_at", ScheduleRange.Description, text => Time(text) is not null),
     ];
 
+    /// <summary>Parses the key. An unreadable value is treated as no request.</summary>
     /// <remarks>
-    /// An unreadable record holds no request. Ignoring only the bad field would turn a scheduled switchover into an
-    /// immediate one, or a switchover into a forced failover.
+    /// Ignoring only the invalid field could turn a scheduled switchover into an immediate one, or a switchover into a
+    /// forced failover.
     /// </remarks>
     public static FailoverRequest Read(StoredKey key, RecordProblems problems)
     {
-        var none = FailoverRequest.None with { Version = new(key.ModRevision) };
+        var none = FailoverRequest.None with { Version = new DcsVersion(key.ModRevision) };
         if (key.Value.Length == 0)
         {
             return none;
         }
 
-        // "leader:candidate", as the first versions wrote it.
+        // Early Patroni versions wrote "leader:candidate".
         var parts = key.Value.Split(':', 2, StringSplitOptions.TrimEntries);
         if (parts.Length == 2 && !LooksLikeJson(key.Value) && parts.All(PrintableText.IsName))
         {
-            return none with { Leader = new(parts[0]), Candidate = new(parts[1]) };
+            return none with { Leader = new NodeName(parts[0]), Candidate = new NodeName(parts[1]) };
         }
 
         if (problems.ReadObject(key, Check) is not { } record)
@@ -42,8 +44,8 @@ internal static class FailoverRecord
 
         return none with
         {
-            Leader = new(record.Text("leader") ?? ""),
-            Candidate = new(record.Text("member") ?? ""),
+            Leader = new NodeName(record.Text("leader") ?? ""),
+            Candidate = new NodeName(record.Text("member") ?? ""),
             ScheduledAt = Time(record.Text("scheduled_at")),
             AllowSlotLoss = record.Bool(FailoverRecordWriter.AllowSlotLoss) ?? false,
         };

@@ -4,10 +4,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>failsafe</c> key: member name to API URL.</summary>
+/// <summary>Parses the <c>failsafe</c> key, which maps member names to REST API URLs.</summary>
 internal static class FailsafeRecord
 {
-    /// <summary>Null when it is unreadable.</summary>
+    /// <summary>Returns the URLs by member name, or null if the value is unreadable.</summary>
     public static ImmutableSortedDictionary<string, string>? Read(StoredKey key, RecordProblems problems)
     {
         if (problems.ReadObject(key, Check) is not { } record)

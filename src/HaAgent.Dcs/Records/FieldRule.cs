@@ -4,15 +4,15 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>What a field of a record must hold if it is present and not null.</summary>
-/// <param name="Expected">Completes the sentence "NAME is not ...".</param>
+/// <summary>A validation rule for one field of a JSON record. A missing or null field is always valid.</summary>
+/// <param name="Expected">Describes a valid value. It completes the error message "NAME is not ...".</param>
 internal sealed record FieldRule(string Name, string Expected, Func<JsonElement, bool> Accepts)
 {
-    /// <summary>A member name, a state or a similar word. It may be empty.</summary>
+    /// <summary>Requires short printable text, such as a member name or a state. The text may be empty.</summary>
     public static FieldRule ShortText(string name) =>
         Text(name, $"printable text of at most {PrintableText.MaxNameLength} characters", PrintableText.IsName);
 
-    /// <summary>A scalar whose text passes a test.</summary>
+    /// <summary>Requires a scalar whose text satisfies <paramref name="accepts"/>.</summary>
     public static FieldRule Text(string name, string expected, Func<string, bool> accepts) =>
         new(name, expected, field =>
             field.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
@@ -28,7 +28,7 @@ internal sealed record FieldRule(string Name, string Expected, Func<JsonElement,
             TolerantJson.Integer(field) is { } value && value >= 0 && value <= maximum
         );
 
-    /// <summary>The first rule that the record breaks, as a phrase; null if it breaks none.</summary>
+    /// <summary>Returns the error message of the first rule that the record violates, or null if it is valid.</summary>
     public static string? Check(JsonElement record, params ReadOnlySpan<FieldRule> rules)
     {
         foreach (var rule in rules)

@@ -5,12 +5,16 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>history</c> key: lines of three, four or five elements.</summary>
+/// <summary>
+/// Parses the <c>history</c> key, a JSON array of <c>[timeline, LSN, reason, timestamp, new leader]</c> entries. The
+/// last two elements are optional.
+/// </summary>
 internal static class HistoryRecord
 {
+    /// <summary>Parses the key.</summary>
     /// <returns>
-    /// For an unreadable record, <paramref name="lastGood"/>. Null leaves the cluster's timeline unknown, whereas an
-    /// empty history would mean timeline 1.
+    /// The entries, or <paramref name="lastGood"/> if the value is unreadable. Null leaves the cluster's timeline
+    /// unknown, whereas an empty history would mean timeline 1.
     /// </returns>
     public static ImmutableArray<HistoryLine>? Read(
         StoredKey key,

@@ -4,12 +4,14 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>leader</c> key: the holder's name as plain text.</summary>
+/// <summary>Parses the <c>leader</c> key, which contains the leader's name as plain text.</summary>
 internal static class LeaderRecord
 {
-    /// <summary>A value that is no name is held by <see cref="NodeName.Unreadable"/>.</summary>
+    /// <summary>
+    /// Parses the key. If the value is not a valid name, the leader is <see cref="NodeName.Unreadable"/>.
+    /// </summary>
     /// <returns>
-    /// Null for an empty value, as in Patroni. Even so, the lock can be acquired only once the key is gone.
+    /// Null for an empty value, as in Patroni. Even then, the lock cannot be acquired while the key exists.
     /// </returns>
     public static LeaderKey? Read(StoredKey key, RecordProblems problems)
     {

@@ -7,7 +7,7 @@ using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>A member's record, as HaAgent or any version of Patroni writes it.</summary>
+/// <summary>Parses a <c>members/NAME</c> key, as written by HaAgent or by any version of Patroni.</summary>
 internal static class MemberRecord
 {
     private static readonly FieldRule[] Rules =
@@ -22,14 +22,15 @@ internal static class MemberRecord
         FieldRule.Lsn("receive_lsn"),
         FieldRule.Lsn("replay_lsn"),
         FieldRule.TimelineId("timeline"),
-        new("tags", "a JSON object", tags => tags.ValueKind == JsonValueKind.Object),
+        new FieldRule("tags", "a JSON object", tags => tags.ValueKind == JsonValueKind.Object),
     ];
 
-    /// <param name="last">The member as it was read before, or null.</param>
+    /// <summary>Parses the key.</summary>
+    /// <param name="last">The previous result for this member, or null.</param>
     /// <remarks>
-    /// For an unreadable record, the addresses and tags stay in force, so that replicas keep following the member and
-    /// elections still poll it. Its role and state do not: a key that was overwritten by hand has no lease, and a
-    /// "running primary" that never expires would block every election.
+    /// If the value is unreadable, the previous addresses and tags are kept, so that replicas keep following the member
+    /// and elections still poll it. The role and state are not kept: a key that was overwritten manually has no lease,
+    /// and a "running primary" that never expires would block every election.
     /// </remarks>
     public static Member Read(NodeName name, StoredKey key, Member? last, RecordProblems problems)
     {
@@ -42,7 +43,7 @@ internal static class MemberRecord
         {
             Name = name,
             LeaseId = key.Lease,
-            KeyVersion = new(key.ModRevision),
+            KeyVersion = new DcsVersion(key.ModRevision),
         };
         if (
             MemberUrl.IsSafeConnUrl(key.Value)
@@ -67,7 +68,7 @@ internal static class MemberRecord
         };
     }
 
-    /// <summary>Whether reading the key would give this member again.</summary>
+    /// <summary>Returns whether the key is unchanged since <paramref name="member"/> was parsed from it.</summary>
     private static bool WasReadFrom(Member member, StoredKey key) =>
         member.KeyVersion == new DcsVersion(key.ModRevision) && member.LeaseId == key.Lease && member.Raw == key.Value;
 
@@ -88,7 +89,7 @@ internal static class MemberRecord
             CheckpointAfterPromote = record.Bool("checkpoint_after_promote"),
             Pause = record.Bool("pause") ?? false,
             PendingRestart = record.Bool("pending_restart") ?? false,
-            UsableLogicalSlots = Own(record) is { } about ? UsableLogicalSlots(about) : null,
+            UsableLogicalSlots = Own(record) is { } fields ? UsableLogicalSlots(fields) : null,
             CanKeepShortTimes = Own(record) is { } own && CanKeepShortTimes(own),
             ReportsDcsRollback = Own(record)?.Bool("dcs_rollback") ?? false,
             ClusterTimeline = TolerantJson.Timeline(Own(record)?.Field("cluster_timeline")),
@@ -98,7 +99,7 @@ internal static class MemberRecord
                 : null,
         };
 
-    /// <summary>Fields that only HaAgent writes.</summary>
+    /// <summary>Returns the <c>haagent</c> object, which contains the fields that only HaAgent writes.</summary>
     private static JsonElement? Own(JsonElement record) => record.Structure("haagent", JsonValueKind.Object);
 
     private static ImmutableArray<string> UsableLogicalSlots(JsonElement own) =>
@@ -111,7 +112,8 @@ internal static class MemberRecord
         && features.EnumerateArray().Any(feature => TolerantJson.Text(feature) == MemberRecordWriter.ShortTimesFeature);
 
     /// <summary>
-    /// <c>postgres://host:port/db?application_name=http://host:port/patroni</c>, as the first versions wrote it.
+    /// Parses the format of early Patroni versions:
+    /// <c>postgres://host:port/db?application_name=http://host:port/patroni</c>.
     /// </summary>
     private static Member ReadLegacy(Member member, string url)
     {

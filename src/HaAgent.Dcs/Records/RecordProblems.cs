@@ -10,21 +10,23 @@ internal sealed class RecordProblems
 {
     private readonly List<UnreadableRecord> _found = [];
 
-    /// <summary>In the order of their keys.</summary>
+    /// <summary>The unreadable records, sorted by key name.</summary>
     public ImmutableArray<UnreadableRecord> All => [.. _found.OrderBy(record => record.Key, StringComparer.Ordinal)];
 
-    /// <summary>The value as a JSON object. Null if it is unreadable, which is then recorded.</summary>
-    /// <param name="check">Returns what is wrong with the object, or null.</param>
+    /// <summary>
+    /// Parses the value as a JSON object. If the value is invalid, records the problem and returns null.
+    /// </summary>
+    /// <param name="check">Returns an error message for an invalid object, or null.</param>
     public JsonElement? ReadObject(StoredKey key, Func<JsonElement, string?>? check = null) =>
         Read(key, JsonValueKind.Object, check);
 
-    /// <summary>As <see cref="ReadObject"/>, for a JSON array.</summary>
+    /// <summary>Like <see cref="ReadObject"/>, but for a JSON array.</summary>
     public JsonElement? ReadArray(StoredKey key, Func<JsonElement, string?> check) =>
         Read(key, JsonValueKind.Array, check);
 
     public void Add(StoredKey key, string problem) =>
         _found.Add(
-            new(
+            new UnreadableRecord(
                 PrintableText.Excerpt(key.Name),
                 problem,
                 key.Value.GetHashCode(StringComparison.Ordinal),

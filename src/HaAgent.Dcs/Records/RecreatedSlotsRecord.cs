@@ -1,10 +1,14 @@
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>haagent/recreated_slots</c> key.</summary>
+/// <summary>
+/// Parses the <c>haagent/recreated_slots</c> key, which maps the name of each recreated replication slot to a member
+/// and a time.
+/// </summary>
 internal static class RecreatedSlotsRecord
 {
     private static readonly FieldRule[] Rules = [FieldRule.ShortText("member"), FieldRule.ShortText("at")];
@@ -27,7 +31,7 @@ internal static class RecreatedSlotsRecord
             .Where(entry => entry.Value.ValueKind == JsonValueKind.Object)
             .Select(entry => new RecreatedSlot(
                 entry.Name,
-                new(entry.Value.Text("member") ?? ""),
+                new NodeName(entry.Value.Text("member") ?? ""),
                 entry.Value.Text("at") ?? ""
             ));
         return new([.. slots.DistinctBy(slot => slot.Name)], version);

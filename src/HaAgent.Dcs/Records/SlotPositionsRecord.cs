@@ -4,11 +4,19 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>How far each replication slot is, as the <c>status</c> key and the body of <c>POST /failsafe</c> say it.</summary>
+/// <summary>
+/// Parses the LSNs of replication slots in the <c>status</c> key and in the body of <c>POST /failsafe</c>.
+/// </summary>
 public static class SlotPositionsRecord
 {
-    /// <param name="record">Its field <c>slots</c> is an object of slot name to position, a number; or a string that holds such an object.</param>
-    /// <returns>A slot whose position is none is there with <see cref="Lsn.Unknown"/>. Of two with one name, the last counts.</returns>
+    /// <summary>Returns the LSN of each slot, by slot name.</summary>
+    /// <param name="record">
+    /// An object whose <c>slots</c> field maps slot names to numeric LSNs. The field may also be a string that contains
+    /// such a JSON object.
+    /// </param>
+    /// <returns>
+    /// A slot with an invalid LSN maps to <see cref="Lsn.Unknown"/>. If a name is repeated, the last entry applies.
+    /// </returns>
     public static ImmutableDictionary<string, Lsn> Read(JsonElement record)
     {
         var positions = ImmutableDictionary.CreateBuilder<string, Lsn>(StringComparer.Ordinal);

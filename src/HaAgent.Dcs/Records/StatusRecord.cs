@@ -7,12 +7,17 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>status</c> key, or the bare position that old leaders wrote there or under <c>optime/leader</c>.</summary>
+/// <summary>
+/// Parses the <c>status</c> key. Older Patroni versions wrote only the leader's LSN, either to this key or to
+/// <c>optime/leader</c>.
+/// </summary>
 internal static class StatusRecord
 {
     private static readonly FieldRule Optime = FieldRule.Lsn("optime");
 
-    /// <remarks>The last good positions stay in force for an unreadable record: they are lower bounds.</remarks>
+    /// <summary>
+    /// Parses the key. If the value is unreadable, the last valid LSNs are kept, because they are still lower bounds.
+    /// </summary>
     public static ClusterStatus Read(
         StoredKey? status,
         StoredKey? legacyOptime,
@@ -28,7 +33,7 @@ internal static class StatusRecord
         var raw = status?.Value;
         if (long.TryParse(key.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var bare))
         {
-            return ClusterStatus.Empty with { Optime = new((ulong)bare), Raw = raw };
+            return ClusterStatus.Empty with { Optime = new Lsn((ulong)bare), Raw = raw };
         }
 
         if (problems.ReadObject(key, Check) is not { } record)

@@ -1,7 +1,7 @@
 namespace HaAgent.Dcs.Records;
 
-/// <summary>One key as the store holds it.</summary>
-/// <param name="Name">Without the cluster's prefix, e.g. <c>members/n0</c>.</param>
-/// <param name="CreateRevision">Changes only when the key was deleted and created again.</param>
-/// <param name="Lease">0 for none.</param>
+/// <summary>One key as stored in the DCS.</summary>
+/// <param name="Name">The name relative to the cluster's prefix, such as <c>members/n0</c>.</param>
+/// <param name="CreateRevision">Changes only when the key is deleted and created again.</param>
+/// <param name="Lease">The ID of the lease to which the key is attached; 0 for none.</param>
 internal sealed record StoredKey(string Name, string Value, long ModRevision, long CreateRevision, long Lease);

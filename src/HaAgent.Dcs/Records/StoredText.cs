@@ -7,10 +7,12 @@ namespace HaAgent.Dcs.Records;
 /// <summary>Decodes the names and values of keys, which are arbitrary bytes.</summary>
 internal static class StoredText
 {
-    /// <summary>The text, if the bytes are valid UTF-8.</summary>
+    private const int LowSurrogateStart = 0xdc00;
+
+    /// <summary>Decodes UTF-8.</summary>
     /// <remarks>
-    /// Otherwise each invalid byte becomes an unpaired surrogate, which no record reader accepts. With the usual
-    /// replacement character, two different keys could get the same name.
+    /// Each invalid byte becomes an unpaired surrogate, which no record parser accepts. With the usual replacement
+    /// character, two different keys could get the same name.
     /// </remarks>
     public static string Decode(ReadOnlySpan<byte> bytes)
     {
@@ -23,7 +25,7 @@ internal static class StoredText
         while (!bytes.IsEmpty)
         {
             var isValid = Rune.DecodeFromUtf8(bytes, out var rune, out var length) == OperationStatus.Done;
-            _ = isValid ? text.Append(rune.ToString()) : text.Append((char)(0xdc00 + bytes[0]));
+            _ = isValid ? text.Append(rune.ToString()) : text.Append((char)(LowSurrogateStart + bytes[0]));
             bytes = bytes[(isValid ? length : 1)..];
         }
 

@@ -5,7 +5,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>sync</c> key: who may have confirmed commits.</summary>
+/// <summary>
+/// Parses the <c>sync</c> key, which names the leader and the standbys that may have acknowledged its commits.
+/// </summary>
 internal static class SyncRecord
 {
     private static readonly FieldRule Leader = FieldRule.ShortText("leader");
@@ -14,9 +16,10 @@ internal static class SyncRecord
         Split(text).All(PrintableText.IsName)
     );
 
+    /// <summary>Parses the key. An unreadable value is treated as synchronous mode with no eligible members.</summary>
     /// <remarks>
-    /// An unreadable record is active and names no member. The last good value is no substitute: the leader may have
-    /// removed a standby in a version that this node never saw.
+    /// The last valid value cannot be used instead: the leader may have removed a standby in a version that this node
+    /// never saw.
     /// </remarks>
     public static SyncState Read(StoredKey key, RecordProblems problems)
     {
@@ -27,7 +30,12 @@ internal static class SyncRecord
         }
 
         return record.Text("leader") is { } leader
-            ? new(new(leader), record.Integer("quorum", otherwise: 0), [.. Split(record.Text("sync_standby"))], version)
+            ? new SyncState(
+                new NodeName(leader),
+                record.Integer("quorum", otherwise: 0),
+                [.. Split(record.Text("sync_standby"))],
+                version
+            )
             : SyncState.Off with
             {
                 Version = version,
@@ -41,7 +49,7 @@ internal static class SyncRecord
             return problem;
         }
 
-        // Patroni reads a bad quorum as 0, which claims that each standby has every commit.
+        // Patroni reads an invalid quorum as 0, which would claim that every listed standby has every commit.
         var quorum = FieldRule.Integer("quorum", Split(record.Text("sync_standby")).Length);
         return record.Text("leader") is null ? null : FieldRule.Check(record, quorum);
     }

@@ -1,8 +1,12 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>The <c>haagent/timelines</c> key.</summary>
+/// <summary>
+/// Parses the <c>haagent/timelines</c> key, which records the highest reserved timeline ID and the origin of the
+/// current timeline. See docs/adr/0015-timeline-numbers-are-used-once.md.
+/// </summary>
 internal static class TimelineNumbersRecord
 {
     private static readonly FieldRule[] Rules =
@@ -18,10 +22,10 @@ internal static class TimelineNumbersRecord
     {
         var version = new DcsVersion(key.ModRevision);
         return problems.ReadObject(key, fields => FieldRule.Check(fields, Rules)) is { } record
-            ? new(
+            ? new TimelineNumbers(
                 TolerantJson.Timeline(record.Field("highest")),
                 TolerantJson.Timeline(record.Field("current")),
-                new(record.Text("leader") ?? ""),
+                new NodeName(record.Text("leader") ?? ""),
                 new(TolerantJson.Timeline(record.Field("parent")), record.Lsn("from")),
                 version
             )

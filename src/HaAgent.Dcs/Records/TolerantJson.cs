@@ -5,17 +5,22 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>Reads records of any Patroni version: numbers and booleans may be strings, and a value of a wrong type counts as missing.</summary>
+/// <summary>
+/// Reads JSON fields as any Patroni version writes them. Numbers and booleans may be strings, and a value of the wrong
+/// type counts as missing.
+/// </summary>
 internal static class TolerantJson
 {
-    /// <summary>The value as a JSON element of the wanted kind; null when it is not JSON, or another kind.</summary>
+    /// <summary>Parses JSON text. Returns null if the text is invalid or has another kind of value.</summary>
     public static JsonElement? Parse(string value, JsonValueKind wanted) =>
         JsonInput.TryParse(value, out var root, out _, allowDuplicates: true) && root.ValueKind == wanted ? root : null;
 
     public static JsonElement? Field(this JsonElement record, string name) =>
         record.TryGetProperty(name, out var field) && field.ValueKind != JsonValueKind.Null ? field : null;
 
-    /// <summary>A string; a number or boolean as its text. Null when absent, empty or structured.</summary>
+    /// <summary>
+    /// Returns a string, number or boolean as text. Returns null if the field is missing, empty, an object or an array.
+    /// </summary>
     public static string? Text(this JsonElement record, string name) => Text(record.Field(name));
 
     public static string? Text(JsonElement? field) =>
@@ -51,7 +56,9 @@ internal static class TolerantJson
 
     public static Timeline Timeline(JsonElement? field) => Core.Model.Timeline.FromInput(Integer(field));
 
-    /// <summary>A structure, or a string that holds one as JSON.</summary>
+    /// <summary>
+    /// Returns a field that is an object or array, or a string that contains one as JSON; otherwise null.
+    /// </summary>
     public static JsonElement? Structure(this JsonElement record, string name, JsonValueKind wanted) =>
         record.Field(name) switch
         {

@@ -108,7 +108,7 @@ public sealed class The_local_configuration : IDisposable
         var configuration = LocalConfiguration.Load("/nowhere/x.yml", Env.Of(("PATRONI_NAME", "a")));
         Assert.Equal(new NodeName("a"), configuration.Name);
         Assert.Equal(
-            ["'/nowhere/x.yml' does not exist; the configuration comes from the environment alone."],
+            ["'/nowhere/x.yml' does not exist; using only the environment variables."],
             configuration.Warnings
         );
     }

@@ -74,7 +74,10 @@ public class RestSecurityFuzzTests
             Assert.True(!isOpen || isSwitchedOff, section.ToJsonString());
         });
 
-    /// <summary>Replaces one character by up to two others. Two edits would turn a short key into any word.</summary>
+    /// <summary>
+    /// Replaces one character with up to two others. Short keys get at most one, because two edits would make them
+    /// unrecognizable.
+    /// </summary>
     private static string Misspell(string key, int at, string typo)
     {
         var inserted = key.Length < 8 && typo.Length > 1 ? typo[..1] : typo;

@@ -113,8 +113,8 @@ public sealed class RestSecurityTests : IDisposable
     public void ReadsTheOldFormForTheServerAndItsClients()
     {
         var root = Load("auth: 'admin:p:w'").Root;
-        Assert.Equal(new("admin", "p:w"), RestApiOptions.Read(root).Authentication);
-        Assert.Equal(new("admin", "p:w"), CtlOptions.Read(root).Authentication);
+        Assert.Equal(new BasicCredentials("admin", "p:w"), RestApiOptions.Read(root).Authentication);
+        Assert.Equal(new BasicCredentials("admin", "p:w"), CtlOptions.Read(root).Authentication);
     }
 
     [Theory]
@@ -145,7 +145,12 @@ public sealed class RestSecurityTests : IDisposable
     }
 
     private static async Task<IEnumerable<string>> ValidateAsync(LocalConfiguration local) =>
-        await ConfigurationValidator.ValidateAsync(local, "", true, TestContext.Current.CancellationToken);
+        await ConfigurationValidator.ValidateAsync(
+            local,
+            searchPath: "",
+            ignoreListenPort: true,
+            TestContext.Current.CancellationToken
+        );
 
     private LocalConfiguration Load(string restapi, string more = "", Dictionary<string, string>? environment = null)
     {

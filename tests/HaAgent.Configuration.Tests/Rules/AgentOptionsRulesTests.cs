@@ -9,31 +9,31 @@ public class Settings_that_this_version_lacks
     [Theory]
     [InlineData(
         "citus: {group: 0, database: x}",
-        "citus: this version does not run Citus clusters. Remove the section, or keep Patroni on these nodes."
+        "citus: this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."
     )]
     [InlineData(
         "zookeeper: {hosts: [a]}",
-        "zookeeper: this version keeps its state in etcd only. Remove the section and give etcd3."
+        "zookeeper: this version supports only etcd as the DCS. Replace the section with etcd3."
     )]
     [InlineData(
         "exhibitor: {hosts: [a]}",
-        "exhibitor: this version keeps its state in etcd only. Remove the section and give etcd3."
+        "exhibitor: this version supports only etcd as the DCS. Replace the section with etcd3."
     )]
     [InlineData(
         "kubernetes: {labels: {a: b}}",
-        "kubernetes: this version keeps its state in etcd only. Remove the section and give etcd3."
+        "kubernetes: this version supports only etcd as the DCS. Replace the section with etcd3."
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
-        "raft: this version keeps its state in etcd only. Remove the section and give etcd3."
+        "raft: this version supports only etcd as the DCS. Replace the section with etcd3."
     )]
     [InlineData(
         "consul: {host: a}",
-        "consul: Consul is planned, but not in this version. Remove the section and give etcd3."
+        "consul: Consul is planned, but not supported in this version. Replace the section with etcd3."
     )]
     [InlineData(
         "bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",
-        "bootstrap.dcs.postgresql.pre_promote = '(a command that cannot be run as it is written)': this version cannot honour it. Remove it."
+        "bootstrap.dcs.postgresql.pre_promote = '(a command that cannot be run as it is written)': this version cannot apply this setting. Remove it."
     )]
     public void Are_refused_where_ignoring_them_could_do_harm(string yaml, string sentence)
     {
@@ -53,7 +53,7 @@ public class Settings_that_this_version_lacks
     )]
     [InlineData(
         "etcd: {host: 'a:2379'}",
-        "etcd: this section is served through etcd's v3 protocol, as if it were named etcd3. Name it so."
+        "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. Rename it to etcd3."
     )]
     public void Are_noticed_once_otherwise(string yaml, string sentence)
     {
@@ -96,7 +96,7 @@ public class Settings_that_this_version_lacks
     {
         var findings = Check("etcd: {host: 'a:2379'}\netcd3: {host: 'b:2379'}\n");
         Assert.Equal(2, findings.Notices.Length);
-        Assert.StartsWith("etcd3: the section etcd is there too", findings.Notices[1], StringComparison.Ordinal);
+        Assert.StartsWith("etcd3: is ignored, because the etcd section", findings.Notices[1], StringComparison.Ordinal);
     }
 
     private static OptionFindings Check(string yaml) =>

@@ -153,7 +153,7 @@ public sealed class The_validator : IDisposable
     [InlineData("etcd3: {hosts: {a: b}}", "etcd3.hosts {'a': 'b'} is not a list")]
     [InlineData(
         "log: {dir: /nowhere}",
-        "log.dir /nowhere Directory '/nowhere' does not exist. Create it, and give it to the user that the agent runs as."
+        "log.dir /nowhere Directory '/nowhere' does not exist. Create it with the agent's user as its owner."
     )]
     [InlineData("haagent: {run_dir: /etc/passwd}", "haagent.run_dir /etc/passwd '/etc/passwd' is not a directory.")]
     [InlineData(
@@ -163,21 +163,21 @@ public sealed class The_validator : IDisposable
     )]
     [InlineData(
         "bootstrap: {post_init: '/nowhere.sh secret'}",
-        "bootstrap.post_init = '/nowhere.sh': is not there, or may not be executed."
+        "bootstrap.post_init = '/nowhere.sh': does not exist or is not executable."
     )]
     [InlineData("postgresql: {pg_hba: {host: all}}", "postgresql.pg_hba {'host': 'all'} is not a list")]
     [InlineData("postgresql: {pg_hba: ' '}", "postgresql.pg_hba   is an empty list")]
     [InlineData(
         "scope: '#FIXME'",
-        "scope = '#FIXME': this is the placeholder of a generated file. Write the real value there."
+        "scope = '#FIXME': is a placeholder from a generated file. Replace it with the real value."
     )]
     [InlineData(
         "restapi: {listen: '#FIXME:8008'}",
-        "restapi.listen = '#FIXME': this is the placeholder of a generated file. Write the real value there."
+        "restapi.listen = '#FIXME': is a placeholder from a generated file. Replace it with the real value."
     )]
     [InlineData(
         "kubernetes: {labels: {a: b}}",
-        "kubernetes: this version keeps its state in etcd only. Remove the section and give etcd3."
+        "kubernetes: this version supports only etcd as the DCS. Replace the section with etcd3."
     )]
     public async Task Writes_one_line_per_problem(string wrong, string line) =>
         Assert.Equal([line], await ValidateAsync(wrong));

@@ -9,10 +9,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Rules;
 
-/// <summary>Each configuration is wrong in one way: the sentence that the operator sees is part of the contract.</summary>
+/// <summary>Each configuration has one error. The tests assert the exact message that the operator sees.</summary>
 public sealed class The_check_at_start : IDisposable
 {
-    /// <summary>Longer than a label can be: the resolver says no by itself, with or without a network.</summary>
+    /// <summary>Longer than a DNS label can be, so the resolver rejects it without using the network.</summary>
     private const string Missing = "no-such-host-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
 
     private readonly TemporaryFolder _folder = new();
@@ -25,11 +25,11 @@ public sealed class The_check_at_start : IDisposable
     public async Task Passes_a_usual_file_without_a_word() => Assert.Empty(await CheckAsync(""));
 
     [Theory]
-    [InlineData("name: null", "name: is not set. Give this node a name that is unique in the cluster.")]
-    [InlineData("scope: ''", "scope: is not set. Give the name of the cluster, the same on all its nodes.")]
+    [InlineData("name: null", "name: is not set. Specify a node name that is unique in the cluster.")]
+    [InlineData("scope: ''", "scope: is not set. Specify the cluster name, which must be the same on all nodes.")]
     [InlineData(
         "scope: [a]",
-        "scope = '['a']': expected a text. Give the name of the cluster, the same on all its nodes."
+        "scope = '['a']': expected a string. Specify the cluster name, which must be the same on all nodes."
     )]
     [InlineData("restapi: {listen: null}", "Can not find \"restapi.listen\" config")]
     [InlineData(
@@ -46,7 +46,7 @@ public sealed class The_check_at_start : IDisposable
     )]
     [InlineData(
         "restapi: {authentication: {password: null}}",
-        "restapi.authentication.password: is not set. Give both username and password, or remove the section."
+        "restapi.authentication.password: is not set. Set both username and password, or remove the section."
     )]
     [InlineData(
         "restapi: {connect_address: db1}",
@@ -63,7 +63,7 @@ public sealed class The_check_at_start : IDisposable
     )]
     [InlineData(
         "postgresql: {listen: null}",
-        "postgresql.listen: is not set. Give the addresses and the port of PostgreSQL, e.g. 0.0.0.0:5432."
+        "postgresql.listen: is not set. Specify the addresses and the port of PostgreSQL, e.g. 0.0.0.0:5432."
     )]
     [InlineData(
         "postgresql: {listen: 'a:b'}",
@@ -80,10 +80,10 @@ public sealed class The_check_at_start : IDisposable
     )]
     [InlineData(
         "postgresql: {data_dir: null}",
-        "postgresql.data_dir: is not set. Give the path of PostgreSQL's data directory."
+        "postgresql.data_dir: is not set. Specify the path of PostgreSQL's data directory."
     )]
-    [InlineData("etcd3: null", "etcd3: is not set. Give the addresses of etcd, e.g. etcd3: {hosts: [10.0.0.1:2379]}.")]
-    [InlineData("etcd3: {hosts: null}", "etcd3: holds no address. Give one of hosts, host, url, proxy or srv.")]
+    [InlineData("etcd3: null", "etcd3: is not set. Specify the etcd addresses, e.g. etcd3: {hosts: [10.0.0.1:2379]}.")]
+    [InlineData("etcd3: {hosts: null}", "etcd3: contains no address. Set one of hosts, host, url, proxy or srv.")]
     [InlineData("etcd3: {hosts: ['a:b']}", "etcd3.hosts = 'a:b': expected <HOST>:<PORT> with a port from 1 to 65535.")]
     [InlineData("etcd3: {url: 'ftp://user:secret@h'}", "etcd3.url: expected a URL such as http://10.0.0.1:2379.")]
     [InlineData(
@@ -101,22 +101,25 @@ public sealed class The_check_at_start : IDisposable
             + " does not exist: its name cannot be resolved. "
             + "Correct it, or add it to DNS or /etc/hosts."
     )]
-    [InlineData("bootstrap: {dcs: {ttl: soon}}", "bootstrap.dcs.ttl = 'soon': give a whole number of seconds above 0.")]
+    [InlineData(
+        "bootstrap: {dcs: {ttl: soon}}",
+        "bootstrap.dcs.ttl = 'soon': must be a positive whole number of seconds."
+    )]
     [InlineData(
         "bootstrap: {dcs: {loop_wait: -1}}",
-        "bootstrap.dcs.loop_wait = '-1': give a whole number of seconds above 0."
+        "bootstrap.dcs.loop_wait = '-1': must be a positive whole number of seconds."
     )]
     [InlineData(
         "bootstrap: {dcs: {retry_timeout: 10.5}}",
-        "bootstrap.dcs.retry_timeout = '10.5': give a whole number of seconds above 0."
+        "bootstrap.dcs.retry_timeout = '10.5': must be a positive whole number of seconds."
     )]
     [InlineData(
         "bootstrap: {dcs: {retry_timeout: yes}}",
-        "bootstrap.dcs.retry_timeout = 'True': give a whole number of seconds above 0."
+        "bootstrap.dcs.retry_timeout = 'True': must be a positive whole number of seconds."
     )]
     [InlineData(
         "raft: {self_addr: 'a:1'}",
-        "raft: this version keeps its state in etcd only. Remove the section and give etcd3."
+        "raft: this version supports only etcd as the DCS. Replace the section with etcd3."
     )]
     public async Task Ends_with_one_clear_sentence(string wrong, string sentence)
     {
@@ -140,7 +143,7 @@ public sealed class The_check_at_start : IDisposable
         );
         Assert.Equal(
             $"Couldn't start a service on '127.0.0.1:{port}', please check your `restapi.listen` configuration: "
-                + $"port {port} is already in use by another process. Stop that one, or choose another port.",
+                + $"port {port} is already in use by another process. Stop that process, or choose another port.",
             rest.Message
         );
         Assert.Equal(("restapi.listen", $"127.0.0.1:{port}"), (rest.Setting, rest.Value));
@@ -149,7 +152,7 @@ public sealed class The_check_at_start : IDisposable
             CheckAsync($"postgresql: {{listen: '127.0.0.1:{port}'}}")
         );
         Assert.Equal(
-            $"postgresql.listen = '127.0.0.1:{port}': port {port} is already in use by another process. Stop that one, or choose another port.",
+            $"postgresql.listen = '127.0.0.1:{port}': port {port} is already in use by another process. Stop that process, or choose another port.",
             postgres.Message
         );
 
@@ -157,7 +160,9 @@ public sealed class The_check_at_start : IDisposable
         Assert.Empty(await CheckAsync($"postgresql: {{listen: '127.0.0.1:{port}', data_dir: '{_folder.Path}'}}"));
     }
 
-    /// <summary>A primary that nobody looks after is ended by its guard: no mistake about certificates is worth that.</summary>
+    /// <summary>
+    /// Without an agent, the lease guard would stop a running primary. A certificate error does not justify that.
+    /// </summary>
     [Theory]
     [InlineData("verify_client: required", "restapi.verify_client = 'required': client certificates need TLS. ")]
     [InlineData("certfile: /nowhere, verify_client: none", "restapi.certfile = '/nowhere': the file cannot be read: ")]
@@ -182,7 +187,7 @@ public sealed class The_check_at_start : IDisposable
             CheckAsync("restapi: {listen: '192.0.2.1:8008'}")
         );
         Assert.EndsWith(
-            "this host has no such address. Give one that it has, or 0.0.0.0 for all.",
+            "this host has no such address. Specify one of its addresses, or 0.0.0.0 for all.",
             error.Message,
             StringComparison.Ordinal
         );
@@ -215,7 +220,9 @@ public sealed class The_check_at_start : IDisposable
     }
 }
 
-/// <summary>Ports below those that the system gives to whoever asks for any: nobody else gets one of them between two lines of a test.</summary>
+/// <summary>
+/// Finds free ports below the ephemeral range, so that the kernel cannot assign one to another socket during a test.
+/// </summary>
 internal static class FreePort
 {
     private static int _last = Random.Shared.Next(10_000, 18_000);
@@ -233,7 +240,7 @@ internal static class FreePort
             }
             catch (SocketException taken) when (taken.SocketErrorCode == SocketError.AddressAlreadyInUse)
             {
-                // the next one
+                // Try the next port.
             }
         }
 

@@ -7,7 +7,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Tls;
 
-/// <summary>Each file is wrong in one way: the sentence names the setting that names it, and what to do.</summary>
+/// <summary>Tests that each error in a certificate or key file names the setting and the remedy.</summary>
 public sealed class Certificate_files : IDisposable
 {
     private static readonly PbeParameters Encryption = new(
@@ -40,31 +40,11 @@ public sealed class Certificate_files : IDisposable
     {
         var certificate = Write("a.crt", _certificatePem);
         var encrypted = Write("enc.key", _key.ExportEncryptedPkcs8PrivateKeyPem("secret", Encryption));
-        Assert.Empty(
-            Check(
-                new(
-                    certificate,
-                    Write("a.key", _key.ExportPkcs8PrivateKeyPem()),
-                    null,
-                    certificate,
-                    null,
-                    ClientVerification.None
-                )
-            )
-        );
-        Assert.Empty(Check(new(certificate, encrypted, "secret", null, null, ClientVerification.None)));
-        Assert.Empty(
-            Check(
-                new(
-                    Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem()),
-                    null,
-                    "unused",
-                    null,
-                    null,
-                    ClientVerification.None
-                )
-            )
-        );
+        var plain = Write("a.key", _key.ExportPkcs8PrivateKeyPem());
+        var combined = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
+        Assert.Empty(Check(ServerOptions(certificate, plain, ca: certificate)));
+        Assert.Empty(Check(ServerOptions(certificate, encrypted, password: "secret")));
+        Assert.Empty(Check(ServerOptions(combined, password: "unused")));
     }
 
     [Fact]
@@ -80,47 +60,44 @@ public sealed class Certificate_files : IDisposable
         using var another = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var foreign = Write("b.key", another.ExportPkcs8PrivateKeyPem());
 
+        Refused("restapi.certfile = '/nowhere.crt': the file cannot be read: ", ServerOptions("/nowhere.crt", key));
         Refused(
-            "restapi.certfile = '/nowhere.crt': the file cannot be read: ",
-            new("/nowhere.crt", key, null, null, null, default)
+            $"restapi.certfile = '{key}': contains no PEM certificate (-----BEGIN CERTIFICATE-----).",
+            ServerOptions(key, key)
         );
         Refused(
-            $"restapi.certfile = '{key}': holds no PEM certificate (-----BEGIN CERTIFICATE-----).",
-            new(key, key, null, null, null, default)
+            $"restapi.keyfile = '{foreign}': contains no private key that matches the certificate (",
+            ServerOptions(certificate, foreign)
         );
         Refused(
-            $"restapi.keyfile = '{foreign}': holds no private key that belongs to the certificate (",
-            new(certificate, foreign, null, null, null, default)
+            $"restapi.certfile = '{certificate}': contains no private key that matches the certificate (",
+            ServerOptions(certificate)
         );
         Refused(
-            $"restapi.certfile = '{certificate}': holds no private key that belongs to the certificate (",
-            new(certificate, null, null, null, null, default)
+            $"restapi.keyfile = '{encrypted}': the private key is encrypted. Set its password in restapi.keyfile_password.",
+            ServerOptions(certificate, encrypted)
         );
         Refused(
-            $"restapi.keyfile = '{encrypted}': the private key is encrypted. Give its password in restapi.keyfile_password.",
-            new(certificate, encrypted, null, null, null, default)
-        );
-        Refused(
-            $"restapi.keyfile = '{encrypted}': holds no private key that belongs to the certificate and that restapi.keyfile_password opens (",
-            new(certificate, encrypted, "wrong", null, null, default)
+            $"restapi.keyfile = '{encrypted}': contains no private key that matches the certificate and can be decrypted with restapi.keyfile_password (",
+            ServerOptions(certificate, encrypted, password: "wrong")
         );
         Refused(
             $"restapi.keyfile = '{old}': the private key is encrypted in an old format. Convert it: ",
-            new(certificate, old, "x", null, null, default)
+            ServerOptions(certificate, old, password: "x")
         );
         Refused(
             "restapi.cafile = '/nowhere.crt': the file cannot be read: ",
-            new(certificate, key, null, "/nowhere.crt", null, default)
+            ServerOptions(certificate, key, ca: "/nowhere.crt")
         );
         Refused(
             "ctl.certfile = '/nowhere.crt': the file cannot be read: ",
-            null,
-            new() { CertificateFile = "/nowhere.crt" }
+            server: null,
+            new CtlOptions { CertificateFile = "/nowhere.crt" }
         );
         Refused(
             "restapi.cafile = '/nowhere.crt': the file cannot be read: ",
-            null,
-            new()
+            server: null,
+            new CtlOptions
             {
                 CertificateFile = certificate,
                 KeyFile = key,
@@ -135,12 +112,12 @@ public sealed class Certificate_files : IDisposable
     {
         var certificate = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
         Refused(
-            "restapi.verify_client = 'required': client certificates need TLS. Set restapi.certfile, or remove it and use ",
-            new(null, null, null, null, null, ClientVerification.Required)
+            "restapi.verify_client = 'required': client certificates need TLS. Set restapi.certfile, or remove verify_client and use ",
+            ServerOptions(certificate: null, verify: ClientVerification.Required)
         );
         Refused(
             "restapi.cafile: is not set, but restapi.verify_client is required: no client could connect.",
-            new(certificate, null, null, null, null, ClientVerification.Required)
+            ServerOptions(certificate, verify: ClientVerification.Required)
         );
     }
 
@@ -150,7 +127,7 @@ public sealed class Certificate_files : IDisposable
         var own = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
         Assert.StartsWith(
             "ctl.cacert: is not set, nor is restapi.cafile, but ctl.certfile is: ",
-            Assert.Single(Check(null, new() { CertificateFile = own })),
+            Assert.Single(Check(server: null, new CtlOptions { CertificateFile = own })),
             StringComparison.Ordinal
         );
     }
@@ -161,10 +138,10 @@ public sealed class Certificate_files : IDisposable
         var certificate = Write("a.crt", _certificatePem);
         var key = Write("a.key", _key.ExportPkcs8PrivateKeyPem());
         File.SetUnixFileMode(key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-        var notices = Check(new(certificate, key, null, certificate, null, ClientVerification.Required));
+        var notices = Check(ServerOptions(certificate, key, ca: certificate, verify: ClientVerification.Required));
         Assert.Equal(2, notices.Length);
         Assert.Equal(
-            $"restapi.keyfile = '{key}': every user of this machine can read the private key. Take that right away: chmod o-r.",
+            $"restapi.keyfile = '{key}': every user of this machine can read the private key. Run chmod o-r on it.",
             notices[0]
         );
         Assert.StartsWith(
@@ -173,6 +150,14 @@ public sealed class Certificate_files : IDisposable
             StringComparison.Ordinal
         );
     }
+
+    private static RestTlsOptions ServerOptions(
+        string? certificate,
+        string? key = null,
+        string? password = null,
+        string? ca = null,
+        ClientVerification verify = ClientVerification.None
+    ) => new(certificate, key, password, ca, Ciphers: null, verify);
 
     private static void Refused(string sentence, RestTlsOptions? server, CtlOptions? client = null)
     {
@@ -184,7 +169,7 @@ public sealed class Certificate_files : IDisposable
     private static ImmutableArray<string> Check(RestTlsOptions? server, CtlOptions? client = null)
     {
         var notices = ImmutableArray.CreateBuilder<string>();
-        TlsFilesCheck.Run(server, client ?? new(), notices);
+        TlsFilesCheck.Run(server, client ?? new CtlOptions(), notices);
         return notices.ToImmutable();
     }
 

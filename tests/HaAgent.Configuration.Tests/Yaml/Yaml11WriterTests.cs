@@ -6,8 +6,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Tests.Yaml;
 
 /// <summary>
-/// Expected texts are what PyYAML 6.0 writes (<c>safe_dump(v, allow_unicode=True)</c>), but for texts that begin with a quote or end with
-/// a line break, for keys without text, for tabs and for characters beyond the first 65,536.
+/// The expected output is that of PyYAML 6.0 (<c>safe_dump(v, allow_unicode=True)</c>), except for strings that begin
+/// with a quote or end with a newline, empty keys, tabs, and characters above U+FFFF.
 /// </summary>
 public class The_yaml_writer
 {
@@ -85,7 +85,7 @@ public class The_yaml_writer
         }
     }
 
-    /// <summary>Numbers as text, so that 1.50 and 1.5 are the same.</summary>
+    /// <summary>Converts scalars to a canonical text, so that 1.50 and 1.5 compare equal.</summary>
     private static JsonNode? Normal(JsonNode? node) =>
         node switch
         {
