@@ -1,4 +1,3 @@
-using Grpc.Core;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Dcs.Etcd;

@@ -20,7 +20,9 @@ public sealed class A_stored_record
     {
         var member = Member(
             $$"""
-            {{{Head}},"state":"running","role":"replica","version":"4.1.4","tags":{"clonefrom":true,"datacenter":"dc1"},"xlog_location":67108960,"replay_lsn":67108952,"receive_lsn":67108960,"replication_state":"streaming","timeline":1}
+            {{{Head}},"state":"running","role":"replica","version":"4.1.4",
+            "tags":{"clonefrom":true,"datacenter":"dc1"},"xlog_location":67108960,"replay_lsn":67108952,
+            "receive_lsn":67108960,"replication_state":"streaming","timeline":1}
             """
         );
         Assert.Equal(("running", "replica", "4.1.4"), (member.State, member.Role, member.Version));

@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using System.Text.Json.Nodes;
 using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Discovery;

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Discovery;
 using HaAgent.Dcs.Etcd;

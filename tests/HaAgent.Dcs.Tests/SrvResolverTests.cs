@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
 using System.Net;
-using System.Net.Sockets;
-using System.Text.Json.Nodes;
-using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Dcs.Discovery;
 using HaAgent.Dcs.Etcd;
@@ -10,7 +7,6 @@ using HaAgent.Dcs.Grpc;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.Processes;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests;
 

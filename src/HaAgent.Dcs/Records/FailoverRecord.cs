@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Model;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Configuration.Tests.Options;
 

@@ -279,7 +279,11 @@ public sealed class The_validator : IDisposable
                     log: {dir: '{{_folder.Path}}'}
                     restapi: {listen: '127.0.0.1:{{_restPort}}', connect_address: '192.0.2.1:8008'}
                     etcd3: {hosts: ['127.0.0.1:{{_storePort}}']}
-                    postgresql: {listen: '127.0.0.1:{{_postgresPort}}', connect_address: '192.0.2.1:5432', data_dir: '{{_folder.Path}}/data', bin_dir: '{{Binaries}}'}
+                    postgresql:
+                      listen: '127.0.0.1:{{_postgresPort}}'
+                      connect_address: '192.0.2.1:5432'
+                      data_dir: '{{_folder.Path}}/data'
+                      bin_dir: '{{Binaries}}'
                     """,
                     "ports"
                 )!
