@@ -1,16 +1,15 @@
 namespace HaAgent.Ctl;
 
-/// <summary>
-/// Colours, and whether the output may have them: only on a screen that supports them, and if the operator allows it (no-color.org).
-/// </summary>
+/// <summary>Adds ANSI colors to text.</summary>
 internal static class Colour
 {
+    /// <summary>
+    /// Whether the output is a terminal that supports colors and <c>NO_COLOR</c> is not set (see no-color.org).
+    /// </summary>
     public static bool IsWanted(Terminal terminal, Func<string, string?> variable) =>
         terminal.OutputIsTerminal && string.IsNullOrEmpty(variable("NO_COLOR")) && variable("TERM") != "dumb";
 
-    /// <summary>
-    /// Colours a member's state in tables: healthy states are plain, states that change are yellow, and a member that is down is red.
-    /// </summary>
+    /// <summary>Colors a member's state: none if it is healthy, red if it is down, and yellow otherwise.</summary>
     public static string OfState(string state) =>
         state switch
         {

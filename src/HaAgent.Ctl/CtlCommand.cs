@@ -2,13 +2,14 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl;
 
-/// <summary>One verb.</summary>
+/// <summary>A subcommand of <c>haagentctl</c>.</summary>
 internal abstract class CtlCommand
 {
     public abstract CommandSpec Spec { get; }
 
-    /// <exception cref="CtlException">It cannot be done: exit code 1.</exception>
-    /// <exception cref="AbortedException">The operator ended it: exit code 1.</exception>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled.</exception>
-    public abstract Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop);
+    /// <summary>Runs the command.</summary>
+    /// <exception cref="CtlException">The command failed.</exception>
+    /// <exception cref="AbortedException">The input ended at a prompt.</exception>
+    /// <exception cref="OperationCanceledException">The operator pressed Ctrl-C.</exception>
+    public abstract Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken);
 }

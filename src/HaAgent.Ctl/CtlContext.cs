@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Configuration.Options;
 using HaAgent.Ctl.Prompts;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Settings;
@@ -7,7 +8,7 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl;
 
-/// <summary>What a command works with: the operator, the clock, the configuration, the store and the members.</summary>
+/// <summary>Gives a command access to the terminal, the clock, the configuration, the DCS and the members.</summary>
 internal sealed class CtlContext : IDisposable
 {
     private readonly ICtlSources _sources;
@@ -23,37 +24,41 @@ internal sealed class CtlContext : IDisposable
         Terminal = host.Terminal;
         Clock = host.Clock;
         Variable = host.Variable;
-        Log = new(host.Terminal.Error, host.Clock, host.Variable);
-        Prompts = new(host.Terminal);
+        Log = new CtlLog(host.Terminal.Error, host.Clock, host.Variable);
+        Prompts = new Prompter(host.Terminal);
         Interrupts = host.Interrupts;
         Sql = host.Sql;
     }
 
-    /// <summary>The name that the program was called by.</summary>
+    /// <summary>The name under which the program was invoked.</summary>
     public string Program { get; }
     public Terminal Terminal { get; }
     public TimeProvider Clock { get; }
 
-    /// <summary>An environment variable; null when not set.</summary>
+    /// <summary>Returns the value of an environment variable, or null if it is not set.</summary>
     public Func<string, string?> Variable { get; }
     public CtlLog Log { get; }
     public Prompter Prompts { get; }
     public Interrupts Interrupts { get; }
     public ISqlServers Sql { get; }
 
-    /// <summary>Read when first asked for: <c>version</c> alone needs none.</summary>
+    /// <summary>The configuration. It is loaded on first use, because some commands need none.</summary>
     public CtlSettings Settings => _settings ??= _sources.LoadSettings(_options, Log);
 
-    public MemberApi Api => _api ??= new(Settings.ReadTls(), Clock) { Credentials = new(Settings.ReadCredentials) };
+    public MemberApi Api =>
+        _api ??= new MemberApi(Settings.ReadTls(), Clock)
+        {
+            Credentials = new Lazy<BasicCredentials?>(Settings.ReadCredentials),
+        };
 
     public IClusterStore Open(string cluster) =>
         Settings.HasCitus
             ? throw new CtlException(
-                "Citus clusters are not in this version: take the citus section out of the configuration."
+                "Citus clusters are not supported in this version: remove the citus section from the configuration."
             )
             : _sources.Open(Settings, cluster);
 
-    /// <summary>The cluster named, or the configuration's <c>scope</c>.</summary>
+    /// <summary>Returns the given cluster name, or the <c>scope</c> setting if none was given.</summary>
     public string ClusterOrScope(string? given) =>
         given
         ?? Settings.Scope
@@ -61,7 +66,7 @@ internal sealed class CtlContext : IDisposable
             "No cluster name was given and the configuration has no scope: name the cluster, or set scope."
         );
 
-    /// <summary>Local time with so many fractional digits, cut off rather than rounded.</summary>
+    /// <summary>Formats the current local time. The fractional seconds are truncated, not rounded.</summary>
     public string Timestamp(int fractionalDigits = 0)
     {
         var fraction = fractionalDigits == 0 ? "" : "." + new string('f', fractionalDigits);
@@ -71,7 +76,7 @@ internal sealed class CtlContext : IDisposable
     public void Dispose() => _api?.Dispose();
 }
 
-/// <summary>The world around one run of the program.</summary>
+/// <summary>The program's external dependencies, which tests replace.</summary>
 internal sealed record CtlHost(
     string Program,
     Terminal Terminal,

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace HaAgent.Ctl;
 
-/// <summary>Remarks that are not the command's output: one line on stderr with time and level (cli.md 1).</summary>
+/// <summary>Writes warnings to stderr in the log format of <c>patronictl</c>.</summary>
 internal sealed class CtlLog(TextWriter error, TimeProvider clock, Func<string, string?> variable)
 {
     private static readonly string[] LevelVariables =

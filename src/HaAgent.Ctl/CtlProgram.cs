@@ -6,7 +6,7 @@ using HaAgent.Ctl.Settings;
 
 namespace HaAgent.Ctl;
 
-/// <summary>From the words of a call to its exit code (cli.md 2).</summary>
+/// <summary>Parses the command line, runs the command and maps the outcome to an exit code.</summary>
 internal static class CtlProgram
 {
     private const int Success = 0;
@@ -16,45 +16,49 @@ internal static class CtlProgram
     public static async Task<int> RunAsync(string[] words, CtlHost host)
     {
         var terminal = host.Terminal;
-        var stop = host.Interrupts.Stop;
+        var cancellationToken = host.Interrupts.Stop;
         try
         {
-            return await DispatchAsync(words, host, stop);
+            return await DispatchAsync(words, host, cancellationToken);
         }
         catch (UsageException misuse)
         {
             await terminal.Error.WriteAsync(UsageText.Error(host.Program, misuse));
             return Misused;
         }
-        catch (Exception failure) when (failure is CtlException or ConfigurationException)
+        catch (Exception exception) when (exception is CtlException or ConfigurationException)
         {
-            await terminal.Error.WriteAsync($"Error: {failure.Message}\n");
+            await terminal.Error.WriteAsync($"Error: {exception.Message}\n");
             return Failure;
         }
         catch (Exception end)
-            when (end is AbortedException || (end is OperationCanceledException && stop.IsCancellationRequested))
+            when (end is AbortedException
+                || (end is OperationCanceledException && cancellationToken.IsCancellationRequested)
+            )
         {
             await terminal.Error.WriteAsync("Aborted!\n");
             return Failure;
         }
     }
 
-    private static async Task<int> DispatchAsync(string[] words, CtlHost host, CancellationToken stop)
+    private static async Task<int> DispatchAsync(string[] words, CtlHost host, CancellationToken cancellationToken)
     {
         var (globals, left) = WordParser.Global(CommonOptions.Global, words);
         var isColoured = Colour.IsWanted(host.Terminal, host.Variable);
-        if (globals.Has(CommonOptions.Help) || left.Length == 0)
+        if (globals.Has(CommonOptions.Help))
         {
-            var asked = globals.Has(CommonOptions.Help);
-            var help = new HelpText(host.Program, isColoured && asked).Render(
-                CommonOptions.Global,
-                [.. CommandTable.All.Select(known => known.Spec)]
-            );
-            await (asked ? host.Terminal.Out : host.Terminal.Error).WriteAsync(help);
-            return asked ? Success : Misused;
+            await host.Terminal.Out.WriteAsync(RenderGeneralHelp(host, isColoured));
+            return Success;
         }
 
-        var command = CommandTable.Find(left[0]) ?? throw new UsageException(null, $"No such command '{left[0]}'.");
+        if (left.Length == 0)
+        {
+            await host.Terminal.Error.WriteAsync(RenderGeneralHelp(host, isColoured: false));
+            return Misused;
+        }
+
+        var command = CommandTable.Find(left[0])
+            ?? throw new UsageException(command: null, $"No such command '{left[0]}'.");
         var args = WordParser.Command(command.Spec, left[1..]);
         if (args.Has(CommonOptions.Help))
         {
@@ -64,7 +68,7 @@ internal static class CtlProgram
 
         if (args.Has(CommonOptions.Group))
         {
-            throw new CtlException("Citus clusters are not in this version: leave out --group.");
+            throw new CtlException("Citus clusters are not supported in this version: omit --group.");
         }
 
         var options = new GlobalOptions(
@@ -72,10 +76,16 @@ internal static class CtlProgram
             globals.Text(CommonOptions.DcsUrl) ?? NotEmpty(host.Variable("DCS_URL")),
             globals.Has(CommonOptions.Insecure)
         );
-        using var ctl = new CtlContext(host, options);
-        await command.RunAsync(args, ctl, stop);
+        using var context = new CtlContext(host, options);
+        await command.RunAsync(args, context, cancellationToken);
         return Success;
     }
+
+    private static string RenderGeneralHelp(CtlHost host, bool isColoured) =>
+        new HelpText(host.Program, isColoured).Render(
+            CommonOptions.Global,
+            [.. CommandTable.All.Select(command => command.Spec)]
+        );
 
     private static string? NotEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 }

@@ -1,9 +1,7 @@
 namespace HaAgent.Ctl;
 
-/// <summary>
-/// Decides what Ctrl-C does: it ends the command, or, while another program has the screen, it is left to that program.
-/// </summary>
-/// <remarks>The terminal sends the signal to both. Editors and pagers use it for other purposes.</remarks>
+/// <summary>Turns Ctrl-C into cancellation of the command, except while an editor or a pager is running.</summary>
+/// <remarks>The terminal sends SIGINT to the child process too, and editors and pagers handle it themselves.</remarks>
 internal sealed class Interrupts : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -19,7 +17,7 @@ internal sealed class Interrupts : IDisposable
         }
     }
 
-    /// <summary>Until the result is disposed, Ctrl-C is left to another program.</summary>
+    /// <summary>Ignores Ctrl-C until the result is disposed.</summary>
     public IDisposable Lend()
     {
         _lent = true;

@@ -2,12 +2,12 @@ using System.Text;
 
 namespace HaAgent.Ctl;
 
-/// <summary>What is typed but must not be seen.</summary>
+/// <summary>Reads passwords from the console.</summary>
 internal static class Keyboard
 {
     private const char EndOfInput = '\u0004'; // Ctrl-D
 
-    /// <returns>Null at the end of the input.</returns>
+    /// <summary>Reads a line without echoing it. Returns null at the end of the input.</summary>
     public static string? ReadSecret()
     {
         var typed = new StringBuilder();

@@ -1,19 +1,22 @@
 namespace HaAgent.Ctl;
 
-/// <summary>A file that the operator has named.</summary>
+/// <summary>Reads a file named on the command line.</summary>
 internal static class OperatorFile
 {
-    /// <param name="file">A path; <c>-</c> is stdin.</param>
-    /// <exception cref="CtlException">It cannot be read.</exception>
-    public static async Task<string> ReadAsync(CtlContext ctl, string file, CancellationToken stop)
+    /// <summary>Returns the contents of the file.</summary>
+    /// <param name="file">A path, or <c>-</c> for stdin.</param>
+    /// <exception cref="CtlException">The file cannot be read.</exception>
+    public static async Task<string> ReadAsync(CtlContext context, string file, CancellationToken cancellationToken)
     {
         try
         {
-            return file == "-" ? await ctl.Terminal.ReadToEndAsync(stop) : await File.ReadAllTextAsync(file, stop);
+            return file == "-"
+                ? await context.Terminal.ReadToEndAsync(cancellationToken)
+                : await File.ReadAllTextAsync(file, cancellationToken);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new CtlException($"Cannot read {file}: {failure.Message}");
+            throw new CtlException($"Cannot read {file}: {exception.Message}");
         }
     }
 }

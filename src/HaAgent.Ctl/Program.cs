@@ -39,8 +39,10 @@ internal static class Program
         return await CtlProgram.RunAsync(args, host);
     }
 
-    /// <summary>The name by which the program was called. A symbolic link such as <c>patronictl</c> changes it.</summary>
-    /// <remarks>The runtime's own property has the target of the link.</remarks>
+    /// <summary>
+    /// Returns the name under which the program was invoked, which may be a symbolic link such as <c>patronictl</c>.
+    /// </summary>
+    /// <remarks><see cref="Environment.ProcessPath"/> cannot be used, because it resolves symbolic links.</remarks>
     private static string CalledBy()
     {
         try
@@ -49,7 +51,7 @@ internal static class Program
             var name = Path.GetFileName(called);
             return name is "" or "dotnet" ? OwnName : name;
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return OwnName;
         }

@@ -1,7 +1,7 @@
 namespace HaAgent.Ctl;
 
-/// <summary>Where the operator is: the three streams, and whether the output is a screen.</summary>
-/// <param name="readSecret">Reads a line that is not shown; null: the input shows nothing anyway.</param>
+/// <summary>The standard input, output and error streams.</summary>
+/// <param name="readSecret">Reads a line without echo. It is null if the input is not a terminal.</param>
 internal sealed class Terminal(
     TextReader input,
     TextWriter output,
@@ -16,19 +16,22 @@ internal sealed class Terminal(
 
     public void Line(string text) => Out.Write(text + "\n");
 
-    /// <summary>Null at the end of the input. Gives up waiting, not reading, when <paramref name="stop"/> is signalled.</summary>
-    public Task<string?> ReadLineAsync(CancellationToken stop) =>
-        // The console's own ReadLineAsync reads synchronously and would not notice Ctrl-C.
-        Task.Run(input.ReadLine, CancellationToken.None).WaitAsync(stop);
+    /// <summary>Reads a line, or returns null at the end of the input.</summary>
+    /// <remarks>
+    /// The console's own <c>ReadLineAsync</c> blocks and ignores Ctrl-C, so the read runs on another thread.
+    /// Cancellation ends the wait but not that read.
+    /// </remarks>
+    public Task<string?> ReadLineAsync(CancellationToken cancellationToken) =>
+        Task.Run(input.ReadLine, CancellationToken.None).WaitAsync(cancellationToken);
 
-    /// <summary>As <see cref="ReadLineAsync"/>, without showing it where the input is a keyboard.</summary>
-    public Task<string?> ReadSecretAsync(CancellationToken stop) =>
-        Task.Run(readSecret ?? input.ReadLine, CancellationToken.None).WaitAsync(stop);
+    /// <summary>Like <see cref="ReadLineAsync"/>, but without echo if the input is a terminal.</summary>
+    public Task<string?> ReadSecretAsync(CancellationToken cancellationToken) =>
+        Task.Run(readSecret ?? input.ReadLine, CancellationToken.None).WaitAsync(cancellationToken);
 
-    public Task<string> ReadToEndAsync(CancellationToken stop) =>
-        Task.Run(input.ReadToEnd, CancellationToken.None).WaitAsync(stop);
+    public Task<string> ReadToEndAsync(CancellationToken cancellationToken) =>
+        Task.Run(input.ReadToEnd, CancellationToken.None).WaitAsync(cancellationToken);
 
-    /// <summary>Clears a screen; does nothing to a file or a pipe.</summary>
+    /// <summary>Clears the screen if the output is a terminal.</summary>
     public void Clear()
     {
         if (OutputIsTerminal)

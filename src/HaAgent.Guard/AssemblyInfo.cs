@@ -1,2 +1,2 @@
-// Calls into the C library are then plain calls, compiled ahead: nothing is to be generated at the first one.
+// Without runtime marshalling, calls into libc are compiled ahead of time and need no stub on first use.
 [assembly: System.Runtime.CompilerServices.DisableRuntimeMarshalling]

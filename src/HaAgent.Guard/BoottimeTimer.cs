@@ -2,13 +2,14 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Guard;
 
-/// <summary>Sleeps until an instant of CLOCK_BOOTTIME, which goes on while the machine is suspended (timerfd).</summary>
+/// <summary>A timerfd on CLOCK_BOOTTIME, the clock that keeps running while the machine is suspended.</summary>
 public sealed unsafe partial class BoottimeTimer : IDisposable
 {
     private const int Absolute = 1;
     private readonly int _descriptor;
 
-    /// <exception cref="IOException">The kernel has no timer for us.</exception>
+    /// <summary>Creates a disarmed timer.</summary>
+    /// <exception cref="IOException"><c>timerfd_create</c> failed.</exception>
     public BoottimeTimer()
     {
         const int CloseOnExec = 0x80000;
@@ -19,26 +20,28 @@ public sealed unsafe partial class BoottimeTimer : IDisposable
         }
     }
 
-    /// <summary>Returns at once when the instant has passed; may return early when a signal comes.</summary>
-    /// <param name="instant">Nanoseconds of CLOCK_BOOTTIME, above zero.</param>
-    /// <param name="caller">A descriptor that ends the sleep when something can be read there; -1 for none.</param>
+    /// <summary>Blocks until the given time, which may be in the past. A signal can end the wait early.</summary>
+    /// <param name="instant">Nanoseconds of CLOCK_BOOTTIME; must be positive.</param>
+    /// <param name="caller">A file descriptor that ends the wait when it becomes readable, or -1 for none.</param>
     public void SleepUntil(long instant, int caller = -1)
     {
         Set(instant);
         Poll.Wait(_descriptor, caller);
     }
 
-    /// <summary>When <see cref="Sleep"/> is to return, also one that is under way.</summary>
-    /// <param name="instant">Nanoseconds of CLOCK_BOOTTIME; 0: never.</param>
+    /// <summary>
+    /// Sets the time at which <see cref="Sleep"/> returns. This also affects a call that is already waiting.
+    /// </summary>
+    /// <param name="instant">Nanoseconds of CLOCK_BOOTTIME, or 0 to disarm the timer.</param>
     public void Set(long instant)
     {
         var time = stackalloc long[4];
-        (time[0], time[1]) = (0, 0); // once
+        (time[0], time[1]) = (0, 0); // it_interval: zero makes this a one-shot timer
         (time[2], time[3]) = (instant / 1_000_000_000, instant % 1_000_000_000);
         _ = SetTime(_descriptor, Absolute, time, null);
     }
 
-    /// <summary>Until the instant that was set; may return early when a signal comes.</summary>
+    /// <summary>Blocks until the time given to <see cref="Set"/>. A signal can end the wait early.</summary>
     public void Sleep() => Poll.Wait(_descriptor, -1);
 
     public void Dispose() => _ = Close(_descriptor);

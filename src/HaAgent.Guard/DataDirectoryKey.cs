@@ -5,25 +5,27 @@ using System.Text;
 namespace HaAgent.Guard;
 
 /// <summary>
-/// The name for files in the run directory that belong to one data directory. It does not depend on the path by which the directory was given.
+/// Derives the key that names a data directory's files in the run directory. All paths that resolve to the same
+/// directory give the same key.
 /// </summary>
 /// <remarks>
-/// By path and not by inode: the directory may not exist yet, and a clone replaces it while the agent that manages it
-/// stays the same.
+/// The key is based on the path and not on the inode, because the directory may not exist yet and replica creation
+/// replaces it while the agent keeps running.
 /// </remarks>
 public static partial class DataDirectoryKey
 {
-    /// <summary>SHA-256 of the path with its symbolic links resolved.</summary>
+    /// <summary>Returns the SHA-256 of the path after resolving symbolic links.</summary>
     public static byte[] Hash(string dataDirectory) => SHA256.HashData(Encoding.UTF8.GetBytes(Resolve(dataDirectory)));
 
-    /// <summary>Sixteen hexadecimal digits.</summary>
+    /// <summary>Returns the key: the first 16 hexadecimal digits of <see cref="Hash"/>.</summary>
     public static string Of(string dataDirectory) => Convert.ToHexStringLower(Hash(dataDirectory).AsSpan(0, 8));
 
+    /// <summary>Returns the absolute path with symbolic links resolved. Trailing components need not exist.</summary>
     public static string Resolve(string path)
     {
         var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         var missing = "";
-        for (var existing = full; ; existing = Path.GetDirectoryName(existing)!) // "/" exists, so this ends
+        for (var existing = full; ; existing = Path.GetDirectoryName(existing)!) // ends at "/" at the latest
         {
             if (RealPath(existing) is { } real)
             {

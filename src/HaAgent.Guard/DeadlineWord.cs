@@ -7,24 +7,41 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guard;
 
 /// <summary>
-/// Until when the server of one data directory may be writable: one 64-bit word in a small mapped file in the run
-/// directory, shared by the agent, which extends it, and the guard, which acts on it.
+/// A small memory-mapped file in the run directory that records until when the server of one data directory may accept
+/// writes. The agent extends the deadline, and the lease guard fences the server when the deadline passes.
 /// </summary>
 /// <remarks>
-/// <para>Little-endian. 0: magic, 8 bytes. 8: protocol version, 4. 16: boot id, 16. 32: SHA-256 of the data
-/// directory's path, 32. 64: lease id, 8. 72: margin in nanoseconds, 8. 80: device, 8. 88: inode, 8. 96: the agent's
-/// pid, 8, and 104: its start time, 8. 112: the guard's pid, 4, 116: its version, 4, and 120: when it last looked, in
-/// nanoseconds, 8. 128: <b>the word</b>, 8. 136: the pid of an agent that wakes its guard, 8.
-/// 144: the lease of the member key, 8. 512: length of the data directory's path, 4, and its bytes.</para>
+/// <para>The file has this layout. Numbers are little-endian.</para>
+/// <code>
+/// Offset  Bytes  Content
+///      0      8  magic
+///      8      4  protocol version
+///     16     16  boot ID
+///     32     32  SHA-256 of the data directory's path
+///     64      8  lease ID of the leader key
+///     72      8  margin, in nanoseconds
+///     80      8  device of the data directory
+///     88      8  inode of the data directory
+///     96      8  PID of the agent
+///    104      8  start time of the agent
+///    112      4  PID of the guard
+///    116      4  protocol version of the guard
+///    120      8  time of the guard's last check, in nanoseconds
+///    128      8  deadline field
+///    136      8  PID of the agent, if that agent sends wake-ups
+///    144      8  lease ID of the member key
+///    512      4  length of the data directory's path, followed by the path
+/// </code>
 /// <para>
-/// The word: 0 disarmed; -1 fired; else the deadline in nanoseconds of CLOCK_BOOTTIME. It is changed only by compare-and-swap. So the agent can
-/// never extend a deadline after the guard has acted on it, and the guard never acts on a deadline that was just extended. Magic, boot id, guard
-/// and word are at the same place in every version of the protocol.
+/// The deadline field is 0 (disarmed), -1 (fired) or the deadline in nanoseconds of CLOCK_BOOTTIME. It is changed only
+/// by compare-and-swap, so the agent cannot extend a deadline after the guard has fired, and the guard cannot fire on a
+/// deadline that was just extended. The magic, the boot ID, the guard fields and the deadline field have the same
+/// offsets in every protocol version.
 /// </para>
 /// <para>
-/// When a process is killed, the file stays in the page cache, so nothing needs to be flushed. After a crash of the machine the boot id is
-/// another one, which makes the file invalid. All members may be called from any thread; none of the guard's allocates after <see
-/// cref="Watch"/>.
+/// The file needs no flushing: it stays in the page cache when a process is killed, and after a reboot the new boot ID
+/// invalidates it. All members are thread-safe. The members that the guard uses do not allocate after
+/// <see cref="Watch"/> has returned.
 /// </para>
 /// </remarks>
 public sealed unsafe class DeadlineWord : IDisposable
@@ -34,7 +51,9 @@ public sealed unsafe class DeadlineWord : IDisposable
     public const int LeaseIdOffset = 64;
     public const int WordOffset = 128;
 
-    /// <summary>How often a guard looks at the word by itself, in nanoseconds. The agent can wake it before that.</summary>
+    /// <summary>
+    /// The interval between the guard's checks, in nanoseconds. The agent can wake the guard earlier.
+    /// </summary>
     public const long GuardLooksEvery = 1_000_000_000;
 
     private const int VersionOffset = 8;
@@ -50,6 +69,7 @@ public sealed unsafe class DeadlineWord : IDisposable
     private const int KnocksOffset = 136;
     private const int MemberLeaseOffset = 144;
     private const int PathOffset = 512;
+    private const int MaxPathLength = Length - PathOffset - sizeof(int);
 
     private readonly SafeFileHandle _handle;
     private readonly MemoryMappedFile _file;
@@ -67,26 +87,32 @@ public sealed unsafe class DeadlineWord : IDisposable
 
     public string Path { get; }
 
-    /// <summary>The deadline that an earlier agent has left: nanoseconds of CLOCK_BOOTTIME; null when disarmed or fired.</summary>
+    /// <summary>
+    /// The deadline left by the previous agent, in nanoseconds of CLOCK_BOOTTIME, or null if the record was not armed
+    /// when it was opened.
+    /// </summary>
     public long? Predecessor { get; private set; }
 
     public WordState State => WordRules.StateOf(Word);
 
-    /// <summary>Nanoseconds of CLOCK_BOOTTIME; null unless armed.</summary>
+    /// <summary>The deadline in nanoseconds of CLOCK_BOOTTIME, or null if the record is not armed.</summary>
     public long? Deadline => Word is > 0 and var deadline ? deadline : null;
 
-    /// <summary>Nanoseconds from the deadline to the lease's end.</summary>
+    /// <summary>The time from the deadline to the expiry of the lease, in nanoseconds.</summary>
     public long Margin => Volatile.Read(ref At(MarginOffset));
 
-    /// <summary>Device and inode of the data directory; zeros while not known.</summary>
+    /// <summary>The device and inode of the data directory, or zeros if they are unknown.</summary>
     public (long Device, long Inode) Identity =>
         (Volatile.Read(ref At(DeviceOffset)), Volatile.Read(ref At(InodeOffset)));
 
-    /// <summary>The leases last recorded for the leader key and the member key; 0 where none was.</summary>
+    /// <summary>The lease IDs last recorded for the leader key and the member key; 0 means none.</summary>
     public (long Leader, long Member) Leases =>
         (Volatile.Read(ref At(LeaseIdOffset)), Volatile.Read(ref At(MemberLeaseOffset)));
 
-    /// <summary>The agent that keeps the word, and when it started (clock ticks since boot); zeros without one.</summary>
+    /// <summary>
+    /// The PID and start time (clock ticks since boot) of the agent that maintains the record, or zeros if there is
+    /// none.
+    /// </summary>
     public (int Pid, long StartTicks) Agent
     {
         get => ((int)Volatile.Read(ref At(AgentPidOffset)), Volatile.Read(ref At(AgentStartOffset)));
@@ -99,21 +125,24 @@ public sealed unsafe class DeadlineWord : IDisposable
         }
     }
 
-    /// <summary>Whether the agent wakes its guard when that matters: <see cref="TryArm"/>. An agent of an earlier version does not.</summary>
+    /// <summary>
+    /// Whether the agent wakes the guard for an early deadline (see <see cref="TryArm"/>). Older agent versions do not.
+    /// </summary>
     public bool AgentKnocks =>
         Volatile.Read(ref At(KnocksOffset)) is var pid && pid != 0 && pid == Volatile.Read(ref At(AgentPidOffset));
 
-    /// <summary>The guard that watches the word; 0 when none ever did.</summary>
+    /// <summary>The PID of the most recently registered guard, or 0 if none has registered.</summary>
     public int GuardPid => (int)Volatile.Read(ref At(GuardPidOffset));
 
-    /// <summary>The version of the protocol that this guard speaks.</summary>
+    /// <summary>The protocol version of the registered guard.</summary>
     public int GuardVersion => (int)(Volatile.Read(ref At(GuardPidOffset)) >> 32);
 
-    /// <summary>When the guard last looked at the word, nanoseconds of CLOCK_BOOTTIME.</summary>
+    /// <summary>The time of the guard's last check, in nanoseconds of CLOCK_BOOTTIME.</summary>
     public long GuardLookedAt
     {
         get => Volatile.Read(ref At(GuardLookOffset));
-        set => Interlocked.Exchange(ref At(GuardLookOffset), value); // visible before the guard reads the word, because TryArm depends on it
+        // TryArm relies on this full fence: the time must be visible before the guard reads the deadline field.
+        set => Interlocked.Exchange(ref At(GuardLookOffset), value);
     }
 
     private static ReadOnlySpan<byte> Magic => "HAAGDEAD"u8;
@@ -121,14 +150,15 @@ public sealed unsafe class DeadlineWord : IDisposable
     private long Word => Volatile.Read(ref At(WordOffset));
 
     /// <summary>
-    /// For the agent: takes over the word that an earlier agent has left for this data directory in this boot, or creates a new one.
+    /// Opens the record for the agent. A record that an earlier agent wrote for this data directory since the last boot
+    /// is kept; otherwise a new one is created.
     /// </summary>
     /// <param name="runDirectory">
-    /// Survives the agent but need not survive the machine, e.g. <c>/run/haagent</c>.
+    /// A directory that survives a restart of the agent but need not survive a reboot, such as <c>/run/haagent</c>.
     /// </param>
-    /// <param name="bootId">Tests only; otherwise what the kernel says.</param>
-    /// <exception cref="IOException">The run directory cannot be written.</exception>
-    /// <exception cref="UnauthorizedAccessException">Likewise.</exception>
+    /// <param name="bootId">Overrides the kernel's boot ID in tests.</param>
+    /// <exception cref="IOException">The file cannot be created or written.</exception>
+    /// <exception cref="UnauthorizedAccessException">Access to the file is denied.</exception>
     public static DeadlineWord Open(string runDirectory, string dataDirectory, Guid? bootId = null)
     {
         var path = System.IO.Path.Join(runDirectory, $"deadline-{DataDirectoryKey.Of(dataDirectory)}");
@@ -138,13 +168,15 @@ public sealed unsafe class DeadlineWord : IDisposable
         return word;
     }
 
-    /// <summary>For the guard: opens an existing word of this boot and protocol.</summary>
-    /// <exception cref="IOException">There is none, or it is not of this boot and protocol version.</exception>
+    /// <summary>Opens an existing record for the guard.</summary>
+    /// <exception cref="IOException">
+    /// The file is missing or invalid, or belongs to another boot or protocol version.
+    /// </exception>
     public static DeadlineWord Watch(string path)
     {
         if (new FileInfo(path) is not { Exists: true, Length: Length })
         {
-            throw new IOException($"{path} is no deadline word");
+            throw new IOException($"{path} is not a deadline record");
         }
 
         var word = Map(path, FileMode.Open);
@@ -157,20 +189,24 @@ public sealed unsafe class DeadlineWord : IDisposable
         }
 
         word.Dispose();
-        throw new IOException($"{path} is no deadline word of this boot and of version {ProtocolVersion}");
+        throw new IOException($"{path} is not a deadline record of the current boot and version {ProtocolVersion}");
     }
 
-    /// <summary>Call it before anything can become writable under this deadline, and after each confirmed renewal.</summary>
-    /// <param name="deadline">Nanoseconds of CLOCK_BOOTTIME, above zero.</param>
-    /// <param name="margin">Nanoseconds from the deadline to the lease's end.</param>
-    /// <param name="leaseId">For whoever reads the file by hand: which lease the deadline was derived from; 0 without one.</param>
-    /// <returns>False when the guard has fired: the word stays as it is.</returns>
+    /// <summary>
+    /// Sets the deadline. The agent must call this before the server can become writable, and after each confirmed
+    /// lease renewal.
+    /// </summary>
+    /// <param name="deadline">Nanoseconds of CLOCK_BOOTTIME; must be positive.</param>
+    /// <param name="margin">The time from the deadline to the expiry of the lease, in nanoseconds.</param>
+    /// <param name="leaseId">The lease from which the deadline was derived, or 0 if there is none.</param>
+    /// <returns>False if the guard has fired, in which case the record stays fired.</returns>
     public bool TryArm(long deadline, long margin, long leaseId)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(deadline);
         if (State == WordState.Fired)
         {
-            return false; // the guard uses the margin and the lease with which it has fired
+            // Do not overwrite the margin and the lease ID: the guard uses the values with which it fired.
+            return false;
         }
 
         Volatile.Write(ref At(LeaseIdOffset), leaseId);
@@ -182,41 +218,47 @@ public sealed unsafe class DeadlineWord : IDisposable
 
         if (deadline < GuardLookedAt + GuardLooksEvery)
         {
-            File.SetLastWriteTimeUtc(_handle, DateTime.UtcNow); // the guard would look too late by itself: this wakes it
+            // The guard's next periodic check would be too late. Touching the file wakes the guard through inotify.
+            File.SetLastWriteTimeUtc(_handle, DateTime.UtcNow);
         }
 
         return true;
     }
 
-    /// <summary>No client backend is left and none can come, or the operator has paused the cluster.</summary>
-    /// <returns>False when the guard has fired: the word stays as it is.</returns>
+    /// <summary>
+    /// Removes the deadline. Call this only when no client backend exists or can start, or when the cluster is paused.
+    /// </summary>
+    /// <returns>False if the guard has fired, in which case the record stays fired.</returns>
     public bool TryDisarm() => WordRules.TrySet(ref At(WordOffset), WordRules.Disarmed);
 
-    /// <summary>For the guard: from now on this one watches, and an earlier guard ends.</summary>
+    /// <summary>Registers a guard process. A previously registered guard exits at its next check.</summary>
     public void WatchedBy(int pid, int version = ProtocolVersion) =>
         Volatile.Write(ref At(GuardPidOffset), ((long)version << 32) | (uint)pid);
 
-    /// <summary>For the guard: the deadline has come. False when it was changed in the meantime.</summary>
+    /// <summary>Marks the record as fired. The guard calls this when the deadline has passed.</summary>
+    /// <returns>False if the deadline field no longer holds <paramref name="deadline"/>.</returns>
     public bool TryFire(long deadline) => WordRules.TryFire(ref At(WordOffset), deadline);
 
-    /// <summary>After a firing, once no process of the data directory is left.</summary>
+    /// <summary>Disarms a fired record. Call this only when no process of the server is left.</summary>
     public void Reset() => WordRules.Reset(ref At(WordOffset));
 
-    /// <summary>Lets the next agent of this data directory recognise the member key as its own.</summary>
+    /// <summary>
+    /// Records the lease of the member key, so that the next agent can recognize that key as its own.
+    /// </summary>
     public void RecordMemberLease(long leaseId) => Volatile.Write(ref At(MemberLeaseOffset), leaseId);
 
-    /// <summary>Adds another way to recognise the data directory, once a disk could be asked.</summary>
+    /// <summary>Records the device and inode, which identify the data directory even after it is moved.</summary>
     public void Identify(long device, long inode)
     {
         Volatile.Write(ref At(DeviceOffset), device);
         Volatile.Write(ref At(InodeOffset), inode);
     }
 
-    /// <summary>The data directory's canonical path as the kernel writes it, without a terminator.</summary>
+    /// <summary>Returns the canonical path of the data directory in UTF-8, without a terminating NUL.</summary>
     public ReadOnlySpan<byte> DataDirectory()
     {
         var length = *(int*)(_bytes + PathOffset);
-        return new(_bytes + PathOffset + sizeof(int), Math.Clamp(length, 0, Length - PathOffset - sizeof(int)));
+        return new ReadOnlySpan<byte>(_bytes + PathOffset + sizeof(int), Math.Clamp(length, 0, MaxPathLength));
     }
 
     public void Dispose()
@@ -234,7 +276,7 @@ public sealed unsafe class DeadlineWord : IDisposable
         {
             Mode = mode,
             Access = FileAccess.ReadWrite,
-            Share = FileShare.ReadWrite, // agent and guard have it open together
+            Share = FileShare.ReadWrite, // the agent and the guard both keep the file open
         };
         if (mode != FileMode.Open)
         {
@@ -256,7 +298,7 @@ public sealed unsafe class DeadlineWord : IDisposable
             stream.SafeFileHandle,
             MemoryMappedFile.CreateFromFile(
                 stream,
-                null,
+                mapName: null,
                 Length,
                 MemoryMappedFileAccess.ReadWrite,
                 HandleInheritability.None,
@@ -270,7 +312,8 @@ public sealed unsafe class DeadlineWord : IDisposable
     {
         if (stream.Length < Length)
         {
-            // Written, not only resized: if a memory file system is full, this fails here and not by a signal later.
+            // Write zeros instead of only setting the length. On a full tmpfs this fails here with an exception,
+            // whereas a sparse file would cause SIGBUS later.
             stream.Seek(0, SeekOrigin.End);
             stream.Write(new byte[Length - stream.Length]);
             stream.Flush();
@@ -278,7 +321,7 @@ public sealed unsafe class DeadlineWord : IDisposable
     }
 
     /// <summary>
-    /// Takes over an earlier agent's word, or creates a new one when the file does not hold its word for this boot.
+    /// Keeps the contents of the file if they belong to this boot and data directory, and resets them otherwise.
     /// </summary>
     private void Adopt(Guid bootId, ReadOnlySpan<byte> pathHash, string dataDirectory)
     {
@@ -288,7 +331,8 @@ public sealed unsafe class DeadlineWord : IDisposable
         Header(expected, bootId);
         pathHash.CopyTo(expected[PathHashOffset..]);
 
-        // A word of another version is valid too, and its guard continues until it is replaced.
+        // Ignore the version in the comparison. A record of another protocol version stays valid, and its guard keeps
+        // running until it is replaced.
         var version = header.Slice(VersionOffset, sizeof(int));
         version.CopyTo(expected[VersionOffset..]);
         var known = header.SequenceEqual(expected);
@@ -299,7 +343,7 @@ public sealed unsafe class DeadlineWord : IDisposable
         }
         else
         {
-            // Disarm first, so that nobody reads another agent's deadline under our header.
+            // Disarm first, so that no reader sees a stale deadline under the new header.
             Interlocked.Exchange(ref At(WordOffset), WordRules.Disarmed);
             new Span<byte>(_bytes + LeaseIdOffset, WordOffset - LeaseIdOffset).Clear();
             RecordMemberLease(0);
@@ -312,10 +356,10 @@ public sealed unsafe class DeadlineWord : IDisposable
     private void WritePath(string dataDirectory)
     {
         var bytes = Encoding.UTF8.GetBytes(DataDirectoryKey.Resolve(dataDirectory));
-        if (bytes.Length > Length - PathOffset - sizeof(int))
+        if (bytes.Length > MaxPathLength)
         {
             throw new IOException(
-                $"The path of the data directory is longer than a deadline word can hold: {dataDirectory}"
+                $"The path of the data directory is too long for the deadline record: {dataDirectory}"
             );
         }
 

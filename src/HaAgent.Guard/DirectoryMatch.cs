@@ -100,7 +100,9 @@ public static class DirectoryMatch
         Proc.Identity(pid, "ns/mnt"u8) == Proc.Identity(Environment.ProcessId, "ns/mnt"u8)
         && Proc.Identity(pid, "root"u8) == Proc.Identity(Environment.ProcessId, "root"u8);
 
-    /// <summary>Whether the working directory was deleted from the directory that is the parent of our path.</summary>
+    /// <summary>
+    /// Whether the process's working directory was deleted from the parent directory of <paramref name="path"/>.
+    /// </summary>
     /// <remarks>systemd can give each run of a service a new mount namespace, so this may be our own server.</remarks>
     private static bool WasDeletedFrom(int pid, ReadOnlySpan<byte> path)
     {

@@ -1,33 +1,38 @@
 namespace HaAgent.Guard;
 
-/// <summary>While the word says FIRED: ends everything that runs in the data directory, repeats this, and reports the result.</summary>
+/// <summary>
+/// Terminates every PostgreSQL process of the data directory while the deadline record is fired, and logs the result.
+/// </summary>
 internal sealed class Firing(DeadlineWord word, ServerProcesses server, GuardJournal journal)
 {
-    /// <summary>How often it looks for a server. Nanoseconds.</summary>
+    /// <summary>The interval between scans for server processes, in nanoseconds.</summary>
     private const long RoundEvery = 100_000_000;
 
-    /// <summary>How often it looks while a process does not end after SIGKILL. A disk hangs, and the guard can only wait.</summary>
+    /// <summary>
+    /// The interval between scans while a process survives SIGKILL, in nanoseconds. Such a process is blocked on disk
+    /// I/O, and the guard can only wait.
+    /// </summary>
     private const long HungRoundEvery = 1_000_000_000;
 
     private long _deadline;
     private long _next;
 
-    // These fields are about the server that is being ended.
+    // These fields describe the termination that is in progress.
     private long? _late;
     private long _began;
     private bool _killed;
     private bool _toldThatSomeAreLeft;
 
-    /// <summary>Some of its processes are still there.</summary>
+    /// <summary>Whether a termination has started and some of the server's processes still exist.</summary>
     public bool IsUnderWay { get; private set; }
 
     private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
 
-    /// <summary>Call it when the word has just been changed to FIRED.</summary>
+    /// <summary>Starts fencing. Call this immediately after marking the record as fired.</summary>
     public void Begin(long deadline, long now) => (_deadline, _next, _late) = (deadline, 0, now - deadline);
 
-    /// <summary>One round, if it is time for one.</summary>
-    /// <returns>When it is time for the next.</returns>
+    /// <summary>Scans for server processes and terminates them, if a scan is due.</summary>
+    /// <returns>The time of the next scan, in nanoseconds of CLOCK_BOOTTIME.</returns>
     public long Continue(long now)
     {
         if (now < _next)
@@ -48,7 +53,10 @@ internal sealed class Firing(DeadlineWord word, ServerProcesses server, GuardJou
         return _next;
     }
 
-    /// <summary>No process is left. Either this guard has seen that, or the agent, which then has reset the word.</summary>
+    /// <summary>
+    /// Ends and logs the termination in progress, if any. Call this when no process is left: either the guard found
+    /// none, or the agent found none and reset the record.
+    /// </summary>
     public void Gone()
     {
         if (IsUnderWay)
@@ -66,8 +74,8 @@ internal sealed class Firing(DeadlineWord word, ServerProcesses server, GuardJou
             (IsUnderWay, _began) = (true, now);
         }
 
-        // The lease has already ended, because the whole machine stood still. There is no time for an orderly end. A process that already has
-        // its SIGKILL needs none.
+        // Skip the immediate shutdown if the lease has already expired (because the whole machine was suspended) or if
+        // the processes have already been sent SIGKILL.
         var isPastEnd = _deadline != 0 && now - _deadline >= word.Margin;
         _killed |= server.End(orderly: _killed || isPastEnd ? 0 : word.Margin / GuardTimes.OrderlyShare);
         if (server.IsEmpty() || word.State != WordState.Fired)

@@ -2,11 +2,14 @@ using System.Text;
 
 namespace HaAgent.Guard;
 
-/// <summary><c>haagent guard FILE</c>: the process of the guard. Only the agent starts it.</summary>
+/// <summary>
+/// The entry point of the lease guard process, <c>haagent guard FILE</c>. Only the agent starts this process.
+/// </summary>
 public static class GuardCommand
 {
-    /// <param name="wordFile">The deadline word to watch.</param>
-    /// <returns>The exit code: 0 when there was nothing left to guard; 1 when it could not begin.</returns>
+    /// <summary>Runs the guard until it is no longer needed.</summary>
+    /// <param name="wordFile">The path of the deadline record to watch.</param>
+    /// <returns>The exit code: 0 if there is nothing left to guard, 1 if the guard could not start.</returns>
     public static int Run(string wordFile)
     {
         GuardSetup.Detach();
@@ -34,7 +37,7 @@ public static class GuardCommand
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             journal.Notice(e.Message);
-            journal.SayWhatIsLeft(patienceMs: 1000);
+            journal.SayWhatIsLeft(GuardJournal.WriteTimeoutMs);
             return 1;
         }
     }

@@ -3,21 +3,29 @@ using System.Text;
 
 namespace HaAgent.Guard;
 
-/// <summary>Writes the guard's messages to standard error, in the form of the agent's plain log. Formatting allocates nothing.</summary>
-/// <param name="descriptor">Tests only; otherwise standard error.</param>
+/// <summary>
+/// Writes the guard's messages to standard error in the agent's plain log format. The messages about fencing are
+/// formatted without allocating.
+/// </summary>
+/// <param name="descriptor">The file descriptor to write to. Only tests override it.</param>
 internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.StandardError)
 {
+    /// <summary>How long to wait for the log to become writable when a message should not be postponed.</summary>
+    public const int WriteTimeoutMs = 1000;
+
     private const int Room = 1024;
     private const int StandardError = 2;
-    private const int PatienceMs = 1000;
+    private const long NanosecondsPerMillisecond = 1_000_000;
 
     private readonly byte[] _line = new byte[Room];
-    private readonly byte[] _unsaid = new byte[4 * Room]; // as much as a pipe takes at once
+    private readonly byte[] _unsaid = new byte[4 * Room]; // PIPE_BUF, the limit for an atomic write to a pipe
     private int _length;
     private int _unsaidLength;
     private int _descriptor = descriptor;
 
-    /// <summary>A line to nobody.</summary>
+    /// <summary>
+    /// Writes both fencing messages to <c>/dev/null</c>, so that their code is loaded before the guard fires.
+    /// </summary>
     public void Rehearse()
     {
         using var nobody = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.Write);
@@ -28,37 +36,39 @@ internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.
         _descriptor = somebody;
     }
 
-    /// <summary>Kept until <see cref="SayWhatIsLeft"/>, because nothing may delay the guard before its first look.</summary>
+    /// <summary>
+    /// Buffers a warning until <see cref="SayWhatIsLeft"/>, because no write may delay the guard's first check.
+    /// </summary>
     public void Notice(string text) =>
         Begin("WARNING: "u8).Add("lease guard: "u8).Add(Encoding.UTF8.GetBytes(text)).Keep();
 
-    /// <summary>Kept in the same way.</summary>
+    /// <summary>Buffers the startup message until <see cref="SayWhatIsLeft"/>.</summary>
     public void Watching(int pid, ReadOnlySpan<byte> dataDirectory) =>
         Begin("INFO: "u8).Add("lease guard "u8).Add(pid).Add(" watches "u8).Add(dataDirectory).Keep();
 
-    /// <summary>No process of the server is left.</summary>
+    /// <summary>Logs that all processes of the server have exited.</summary>
     /// <param name="late">
-    /// Nanoseconds from the deadline to the begin of the end. Null if the deadline was not for this server: it was started, or another guard
-    /// found it, when the word already said FIRED.
+    /// Nanoseconds from the deadline to the start of the termination. Null if the record was already fired when this
+    /// server started or when this guard found it.
     /// </param>
-    /// <param name="took">Nanoseconds since then.</param>
+    /// <param name="took">Nanoseconds since the start of the termination.</param>
     public void Ended(ReadOnlySpan<byte> dataDirectory, bool killed, long? late, long took) =>
         What(dataDirectory, killed ? " was killed ("u8 : " was stopped (immediate; "u8, late)
             .Add("gone after "u8)
-            .Add(took / 1_000_000)
+            .Add(took / NanosecondsPerMillisecond)
             .Add(" ms): "u8)
-            .Add(late is null ? "its start is the agent's"u8 : "the agent was stopped, killed or held up"u8)
-            .Write();
+            .Add(late is null ? "only the agent may start it"u8 : "the agent was stopped, killed or blocked"u8)
+            .WriteLine();
 
-    /// <summary>Some of its processes have got SIGKILL and do not end.</summary>
+    /// <summary>Logs that some processes have not exited after SIGKILL.</summary>
     public void Left(ReadOnlySpan<byte> dataDirectory, int processes, long? late, long took) =>
-        What(dataDirectory, " was killed but cannot be ended yet ("u8, late)
+        What(dataDirectory, " was killed but has not exited yet ("u8, late)
             .Add("processes left after "u8)
-            .Add(took / 1_000_000)
+            .Add(took / NanosecondsPerMillisecond)
             .Add(" ms: "u8)
             .Add(processes)
-            .Add("): they take no signal, as while a disk hangs"u8)
-            .Write();
+            .Add("): they do not respond to signals; check for a hung disk"u8)
+            .WriteLine();
 
     private GuardJournal What(ReadOnlySpan<byte> dataDirectory, ReadOnlySpan<byte> happened, long? late)
     {
@@ -68,11 +78,11 @@ internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.
                 .Add(dataDirectory)
                 .Add(happened)
                 .Add("begun "u8)
-                .Add(nanoseconds / 1_000_000)
+                .Add(nanoseconds / NanosecondsPerMillisecond)
                 .Add(" ms after the deadline, "u8)
             : Add("PostgreSQL in "u8)
                 .Add(dataDirectory)
-                .Add(" ran though the guard had fired before, and"u8)
+                .Add(" was running after the guard had fired, and"u8)
                 .Add(happened);
     }
 
@@ -99,10 +109,11 @@ internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.
     }
 
     /// <summary>
-    /// Writes messages that were kept, or that could not be written because nobody read them or the disk was full. Call it only while there is
-    /// no server to end and no deadline near: a file on a hung disk would block the guard, and poll does not show this.
+    /// Writes the buffered messages, including those that could not be written earlier because the pipe or the disk was
+    /// full. Call this only when no server has to be terminated and no deadline is near: a write to a file on a hung
+    /// disk blocks even though <c>poll</c> reports the file as writable.
     /// </summary>
-    /// <param name="patienceMs">How long to wait for a reader.</param>
+    /// <param name="patienceMs">How long to wait for the log to become writable.</param>
     public void SayWhatIsLeft(int patienceMs = 0)
     {
         while (_unsaidLength > 0 && Poll.Wait(_descriptor, Poll.Out, patienceMs))
@@ -123,11 +134,13 @@ internal sealed unsafe partial class GuardJournal(int descriptor = GuardJournal.
         }
     }
 
-    /// <summary>A reader that has gone away or does not read must not block the guard.</summary>
-    private void Write()
+    /// <summary>
+    /// Writes the current line with a timeout, so that a stalled or missing reader cannot block the guard.
+    /// </summary>
+    private void WriteLine()
     {
         Keep();
-        SayWhatIsLeft(PatienceMs);
+        SayWhatIsLeft(WriteTimeoutMs);
     }
 
     private void Keep()

@@ -1,10 +1,10 @@
 namespace HaAgent.Guard;
 
-/// <summary>Watches one deadline word and ends the server when the deadline passes.</summary>
+/// <summary>Watches one deadline record and terminates the server when the deadline passes.</summary>
 /// <remarks>
-/// It knows only the word and the processes: no store, no network, no disk, no messages. It writes FIRED before it sends the first signal, so an
-/// agent that wakes up at this moment cannot continue as if nothing had happened. While the word says FIRED, everything that runs in the data
-/// directory is ended: <see cref="Firing"/>.
+/// The loop depends only on the record and on <c>/proc</c>, not on the DCS, the network or the disk. It marks the
+/// record as fired before it sends the first signal, so an agent that resumes at that moment cannot extend the
+/// deadline. While the record is fired, <see cref="Firing"/> terminates every PostgreSQL process of the data directory.
 /// </remarks>
 internal sealed class GuardLoop(
     DeadlineWord word,
@@ -14,11 +14,12 @@ internal sealed class GuardLoop(
     GuardJournal journal
 )
 {
-    /// <summary>How often it looks when it has fired, or when nobody can wake it. Nanoseconds.</summary>
+    /// <summary>The interval between checks after firing, or if wake-ups are unavailable, in nanoseconds.</summary>
     private const long LookOften = 250_000_000;
 
     /// <summary>
-    /// So many looks in a row must find no agent. One look may fall between the end of an agent and the first word of the next one.
+    /// The number of consecutive checks that must find no agent before the guard exits. A single check could fall
+    /// between the exit of one agent and the registration of the next.
     /// </summary>
     private const int LooksAlone = 4;
 
@@ -27,14 +28,14 @@ internal sealed class GuardLoop(
     private int _postmaster;
     private long _postmasterStart;
 
-    /// <summary>How often it shows that it is alive, and checks whether its agent is there.</summary>
+    /// <summary>The interval at which the guard records its heartbeat and checks that the agent is running.</summary>
     private long LookEvery => knocks.Hears && word.AgentKnocks ? DeadlineWord.GuardLooksEvery : LookOften;
 
     private bool AgentIsThere => word.Agent is var (pid, start) && pid != 0 && Proc.StartTicks(pid) == start;
 
     private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
 
-    /// <summary>Returns when there is nothing left to guard: its agent is gone, or another guard has taken over.</summary>
+    /// <summary>Runs until the agent is gone and nothing is left to guard, or until another guard takes over.</summary>
     public void Run()
     {
         while (Look() is { } next)
@@ -48,35 +49,32 @@ internal sealed class GuardLoop(
             knocks.Forget();
         }
 
-        journal.SayWhatIsLeft(patienceMs: 1000);
+        journal.SayWhatIsLeft(GuardJournal.WriteTimeoutMs);
     }
 
-    /// <summary>Does everything that a firing does, but without an effect. So nothing must be loaded or compiled when it matters.</summary>
-    /// <exception cref="IOException">Something that a firing needs is refused.</exception>
+    /// <summary>
+    /// Runs the fencing code without any effect, so that nothing has to be loaded or compiled when the guard fires.
+    /// </summary>
+    /// <exception cref="IOException">A system call that fencing needs is not permitted.</exception>
     public void Rehearse()
     {
-        using (
-            var nobody = new ServerProcesses(
-                [
-                    [0],
-                ],
-                static () => false
-            )
-        )
+        byte[] impossiblePath = [0];
+        using (var noServer = new ServerProcesses([impossiblePath], static () => false))
         {
-            nobody.Rehearse();
+            noServer.Rehearse();
         }
 
         _ = server.IsEmpty();
         FindPostmaster();
-        _ = word.TryFire(deadline: -2); // there is never such a deadline
+        _ = word.TryFire(deadline: -2); // the deadline field never holds this value
         _ = AgentIsGone();
         journal.Rehearse();
         knocks.Forget();
         timer.SleepUntil(1);
     }
 
-    /// <returns>When to look again; null: never.</returns>
+    /// <summary>Checks the record once and acts on its state.</summary>
+    /// <returns>The time of the next check, or null if the guard should exit.</returns>
     private long? Look()
     {
         if (word.GuardPid != Environment.ProcessId)
@@ -88,7 +86,7 @@ internal sealed class GuardLoop(
         word.GuardLookedAt = now;
         if (word.State != WordState.Fired)
         {
-            _firing.Gone(); // the agent has reset the word
+            _firing.Gone(); // the agent may have reset the record
         }
 
         switch (word.State)
@@ -122,12 +120,18 @@ internal sealed class GuardLoop(
         return Math.Min(_firing.Continue(now), now + LookOften);
     }
 
-    /// <summary>After a firing, when the agent is gone: false as long as there is something to end.</summary>
+    /// <summary>
+    /// Resets the fired record so that the guard can exit, once both the agent and the server are gone.
+    /// </summary>
+    /// <returns>False if the guard must keep running.</returns>
     /// <remarks>
-    /// Somebody may start a server here by hand, a month later. The guard of a later agent must not end it because of this firing, so the word
-    /// is reset. If the agent is there, it resets the word itself, because it must first give up a key. So this is checked once more. An agent
-    /// that starts only now finds no server, and resets the word at its start in the same way. A word on which another guard has fired is left
-    /// to that guard.
+    /// An operator may later start a server in this directory by hand. The reset keeps the guard of a later agent from
+    /// terminating that server because of this firing.
+    /// <para>
+    /// A running agent resets the record itself, because it must release the leader lock first, so this method checks
+    /// for an agent again. An agent that starts after that check finds no server and also resets the record. A record
+    /// that another guard has taken over is left to that guard.
+    /// </para>
     /// </remarks>
     private bool TryLeave()
     {
@@ -140,7 +144,10 @@ internal sealed class GuardLoop(
         return true;
     }
 
-    /// <summary>While all is well: remember where the server works, in case somebody moves the directory.</summary>
+    /// <summary>
+    /// Remembers the device and inode of the postmaster's working directory, so that the server is still found if the
+    /// directory is moved.
+    /// </summary>
     private void FindPostmaster()
     {
         if (_postmaster != 0 && Proc.StartTicks(_postmaster) == _postmasterStart)

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace HaAgent.Guard;
 
-/// <summary>A guard's process, held by its pidfd.</summary>
+/// <summary>A handle to a running lease guard process, backed by a pidfd.</summary>
 public sealed class GuardProcess : IDisposable
 {
     private readonly PidFd _handle;
@@ -18,8 +18,9 @@ public sealed class GuardProcess : IDisposable
 
     public bool IsAlive => !WaitForExit(TimeSpan.Zero);
 
-    /// <summary>Null when the process is gone or is no guard of this word.</summary>
-    /// <param name="pid">0: none.</param>
+    /// <summary>Opens a handle to the guard with the given PID.</summary>
+    /// <param name="pid">The PID of the guard, or 0 if there is none.</param>
+    /// <returns>Null if the process does not exist or is not a guard of this deadline record.</returns>
     public static GuardProcess? TryHold(int pid, string wordFile)
     {
         if (pid <= 0 || PidFd.TryOpen(pid) is not { } handle)
@@ -27,19 +28,22 @@ public sealed class GuardProcess : IDisposable
             return null;
         }
 
-        // Check it only now that we hold it. Before that, the number could have been given to another process.
+        // Check the command line after opening the pidfd. Until then, the PID could have been reused.
         if (IsGuard(pid, file => file == wordFile))
         {
-            return new(pid, handle);
+            return new GuardProcess(pid, handle);
         }
 
         handle.Dispose();
         return null;
     }
 
-    /// <summary>Ends every other guard of a word with this name, such as one that watches a file which was replaced.</summary>
-    /// <param name="dataDirectory">A guard for which this path names another directory is left alone.</param>
-    /// <returns>The pids.</returns>
+    /// <summary>
+    /// Kills all other guards whose deadline record has the same file name, such as a guard that watches a file that
+    /// has been replaced.
+    /// </summary>
+    /// <param name="dataDirectory">A guard for which this path names a different directory is not killed.</param>
+    /// <returns>The PIDs of the killed guards.</returns>
     public static IReadOnlyList<int> EndOthers(int own, string wordFile, string dataDirectory)
     {
         var name = '/' + Path.GetFileName(wordFile);
@@ -70,10 +74,10 @@ public sealed class GuardProcess : IDisposable
         return ended;
     }
 
-    /// <summary>Clock ticks from boot to the start of a process; 0 when it is gone.</summary>
+    /// <summary>Returns the start time of a process in clock ticks since boot, or 0 if it has exited.</summary>
     public static long StartTicks(int pid) => Proc.StartTicks(pid);
 
-    /// <summary>True as soon as it has ended.</summary>
+    /// <summary>Waits for the guard to exit. Returns false if it is still running after the timeout.</summary>
     public bool WaitForExit(TimeSpan limit) =>
         Poll.Wait((int)_handle.DangerousGetHandle(), Poll.In, (int)limit.TotalMilliseconds);
 

@@ -3,7 +3,9 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Guard;
 
-/// <summary>Lets the guard run when nothing else does, as far as it has the permission.</summary>
+/// <summary>
+/// Configures the guard process so that it keeps running under CPU and memory pressure, as far as its privileges allow.
+/// </summary>
 internal static unsafe partial class GuardSetup
 {
     private const int SchedulerFifo = 1;
@@ -11,8 +13,12 @@ internal static unsafe partial class GuardSetup
     private const int LockFuture = 2;
     private const int LockOnFault = 4;
 
+    /// <summary>The highest <c>oom_score_adj</c> that causes no warning. The systemd unit sets this value.</summary>
+    private const int MaxOomScoreAdjustment = -900;
+
     /// <summary>
-    /// Leaves the agent's session. So it survives signals that are meant for the agent, and a log that may not grow (<c>LimitFSIZE</c>).
+    /// Leaves the agent's session and ignores signals, so that the guard survives signals meant for the agent and a log
+    /// file that has reached <c>LimitFSIZE</c>.
     /// </summary>
     public static void Detach()
     {
@@ -28,19 +34,20 @@ internal static unsafe partial class GuardSetup
         _ = SetHandler(FileTooLarge, Ignore);
     }
 
-    /// <returns>One sentence for each privilege that was refused, with the remedy.</returns>
+    /// <summary>Locks the guard's memory, requests real-time priority and opts out of the OOM killer.</summary>
+    /// <returns>One warning for each step that failed, including the fix.</returns>
     public static List<string> TakePrivileges()
     {
         var notices = new List<string>();
         if (LockMemory(LockCurrent | LockFuture | LockOnFault) != 0)
         {
-            notices.Add(Refused("its memory cannot be locked", "LimitMEMLOCK=infinity"));
+            notices.Add(Refused("could not lock memory", "LimitMEMLOCK=infinity"));
         }
 
         var priority = 1;
         if (SetScheduler(0, SchedulerFifo, &priority) != 0)
         {
-            notices.Add(Refused("it gets no real-time priority", "LimitRTPRIO=1"));
+            notices.Add(Refused("could not set real-time priority", "LimitRTPRIO=1"));
         }
 
         try
@@ -50,10 +57,13 @@ internal static unsafe partial class GuardSetup
         catch (Exception e) when (e is UnauthorizedAccessException or IOException)
         {
             var score = File.ReadAllText("/proc/self/oom_score_adj").Trim();
-            if (!int.TryParse(score, CultureInfo.InvariantCulture, out var adjusted) || adjusted > -900)
+            if (
+                !int.TryParse(score, CultureInfo.InvariantCulture, out var adjusted)
+                || adjusted > MaxOomScoreAdjustment
+            )
             {
                 notices.Add(
-                    $"the kernel may end it when memory runs out (oom_score_adj {score}): set OOMScoreAdjust=-900 in the unit"
+                    $"the OOM killer may kill it (oom_score_adj {score}): set OOMScoreAdjust=-900 in the systemd unit"
                 );
             }
         }
@@ -62,7 +72,7 @@ internal static unsafe partial class GuardSetup
     }
 
     private static string Refused(string what, string remedy) =>
-        $"{what} ({Marshal.GetLastPInvokeErrorMessage()}): set {remedy} in the unit";
+        $"{what} ({Marshal.GetLastPInvokeErrorMessage()}): set {remedy} in the systemd unit";
 
     [LibraryImport("libc", EntryPoint = "setsid")]
     private static partial int SetSession();

@@ -1,13 +1,17 @@
 namespace HaAgent.Guard;
 
-/// <summary>The guard's own times. The agent checks before its start that they fit the lease.</summary>
+/// <summary>The guard's timing constants. At startup the agent verifies that fencing fits into the lease.</summary>
 public static class GuardTimes
 {
-    /// <summary>An immediate stop gets this part of the time from the deadline to the lease's end: one of so many.</summary>
+    /// <summary>
+    /// The timeout of an immediate shutdown is the margin (the time from the deadline to the expiry of the lease)
+    /// divided by this number.
+    /// </summary>
     public const int OrderlyShare = 4;
 
     /// <summary>
-    /// The guard waits no longer than this until the postmaster has stopped. Then it forks no more, and every process has got its SIGKILL.
+    /// The longest time that the guard waits for SIGSTOP to stop the postmaster from forking. After that it sends
+    /// SIGKILL to every process.
     /// </summary>
     public static readonly TimeSpan LongestBeforeKill =
         ServerProcesses.MostPasses * TimeSpan.FromMilliseconds(ServerProcesses.PauseMs);

@@ -2,15 +2,21 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Guard;
 
-/// <summary>Notices when the agent wants its guard to look at the word at once (inotify): <see cref="DeadlineWord.TryArm"/>.</summary>
-/// <remarks>A write to mapped memory wakes nobody. So the agent changes the file's modification time, and this class notices that.</remarks>
+/// <summary>
+/// Receives the wake-ups that <see cref="DeadlineWord.TryArm"/> sends when the guard must check the deadline
+/// immediately.
+/// </summary>
+/// <remarks>
+/// A write to mapped memory raises no event, so the agent updates the file's modification time and this class watches
+/// the file with inotify.
+/// </remarks>
 internal sealed unsafe partial class KnockListener : IDisposable
 {
     private const int NonBlocking = 0x800;
     private const int CloseOnExec = 0x80000;
     private const uint Attributes = 4;
 
-    /// <param name="wordFile">The file of the deadline word.</param>
+    /// <summary>Starts watching the file of the deadline record.</summary>
     public KnockListener(string wordFile)
     {
         Descriptor = Create(NonBlocking | CloseOnExec);
@@ -20,13 +26,18 @@ internal sealed unsafe partial class KnockListener : IDisposable
         }
     }
 
-    /// <summary>False when the kernel has no listener left: their number is limited for each user. Then the guard must look often.</summary>
+    /// <summary>
+    /// False if inotify could not be set up, for example because of the per-user limit. The guard must then poll more
+    /// often.
+    /// </summary>
     public bool Hears => Descriptor >= 0;
 
-    /// <summary>Can be read after a knock; -1 when there is none.</summary>
+    /// <summary>
+    /// The inotify descriptor, which becomes readable after a wake-up, or -1 if inotify is unavailable.
+    /// </summary>
     public int Descriptor { get; private set; }
 
-    /// <summary>Takes what was heard so far.</summary>
+    /// <summary>Discards all pending wake-ups.</summary>
     public void Forget()
     {
         if (Hears)

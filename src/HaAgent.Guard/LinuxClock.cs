@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Guard;
 
-/// <summary>clock_gettime(2).</summary>
+/// <summary>Reads the kernel's clocks with clock_gettime(2).</summary>
 public static partial class LinuxClock
 {
-    /// <summary>Stands still while the machine is suspended.</summary>
+    /// <summary>CLOCK_MONOTONIC, which stops while the machine is suspended.</summary>
     public const int Monotonic = 1;
 
-    /// <summary>Goes on while the machine is suspended.</summary>
+    /// <summary>CLOCK_BOOTTIME, which keeps running while the machine is suspended.</summary>
     public const int Boottime = 7;
 
     public static long Nanoseconds(int clock)

@@ -3,10 +3,12 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Guard;
 
-/// <summary>A handle on one process. It never refers to another process that gets the same pid later (<c>pidfd_open(2)</c>).</summary>
+/// <summary>
+/// A handle to one process that, unlike a PID, can never refer to a later process. See pidfd_open(2).
+/// </summary>
 /// <remarks>
-/// Like all of this project it uses only the base library and P/Invoke, because it must work when nothing else does. It makes system calls by
-/// number, because glibc before 2.36 has no functions for them. Both numbers are the same on every architecture.
+/// The system calls are made by number, because glibc before 2.36 has no wrappers for them. Both numbers are the same
+/// on every architecture.
 /// </remarks>
 public sealed partial class PidFd : SafeHandleMinusOneIsInvalid
 {
@@ -26,20 +28,24 @@ public sealed partial class PidFd : SafeHandleMinusOneIsInvalid
     private PidFd(int descriptor)
         : base(ownsHandle: true) => SetHandle(descriptor);
 
-    /// <summary>Null when there is no such process.</summary>
+    /// <summary>Opens a handle to the process, or returns null if it does not exist.</summary>
     public static PidFd? TryOpen(int pid)
     {
         var descriptor = Open(pid);
         return descriptor >= 0 ? new PidFd(descriptor) : null;
     }
 
-    /// <summary>The bare descriptor, for code that must not allocate; below zero when there is no such process.</summary>
+    /// <summary>
+    /// Opens a raw descriptor without allocating. The result is negative if the process does not exist.
+    /// </summary>
     internal static int Open(int pid) => (int)Syscall(PidFdOpen, pid, 0, 0, 0);
 
-    /// <summary>False when the process has ended or may not be signalled.</summary>
+    /// <summary>
+    /// Sends a signal through a raw descriptor. Returns false if the process has exited or permission is denied.
+    /// </summary>
     internal static bool Send(int descriptor, int signal) => Syscall(PidFdSendSignal, descriptor, signal, 0, 0) == 0;
 
-    /// <summary>False when the process has ended or may not be signalled.</summary>
+    /// <summary>Sends a signal. Returns false if the process has exited or permission is denied.</summary>
     public bool Send(int signal)
     {
         var taken = false;

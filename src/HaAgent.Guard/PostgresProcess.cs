@@ -1,12 +1,15 @@
 namespace HaAgent.Guard;
 
-/// <summary>What kind of PostgreSQL process a pid is, as <c>/proc</c> shows it. Nothing allocates.</summary>
+/// <summary>Classifies PostgreSQL processes by their entries in <c>/proc</c>, without allocating.</summary>
 internal static class PostgresProcess
 {
     private const int TitleRoom = 4096;
 
-    /// <summary>Whether it runs the program of a server: by its executable, or by its name if the link cannot be read.</summary>
-    /// <param name="room">For a path.</param>
+    /// <summary>
+    /// Whether the process runs the PostgreSQL server executable. The process name is used if the <c>exe</c> link
+    /// cannot be read.
+    /// </summary>
+    /// <param name="room">A scratch buffer that is large enough for a path.</param>
     public static bool IsServer(int pid, Span<byte> room)
     {
         var executable = Proc.Path(pid, "exe"u8, room); // an upgrade may replace the file while the server runs
@@ -16,9 +19,10 @@ internal static class PostgresProcess
         return name.SequenceEqual("postgres"u8) || name.SequenceEqual("postmaster"u8);
     }
 
+    /// <summary>Whether the process is a server in single-user mode.</summary>
     /// <remarks>
-    /// A command line is in the memory of the process itself. If the process waits for a disk, reading its command line could wait too. So a
-    /// single-user server that waits for a disk is not recognised.
+    /// The command line is stored in the process's own memory, so reading it can block while the process is blocked on
+    /// disk I/O. Such a process is therefore never reported as a single-user server.
     /// </remarks>
     public static bool IsSingleUser(int pid)
     {
@@ -31,10 +35,10 @@ internal static class PostgresProcess
         return Proc.Text(pid, "cmdline"u8, title).IndexOf("\0--single"u8) >= 0;
     }
 
-    /// <summary>The postmaster; 0 when it is gone and has left other processes.</summary>
+    /// <summary>Returns the PID of the postmaster among the given processes, or 0 if only orphans are left.</summary>
     /// <remarks>
-    /// A new process that has not set its title yet still looks like its parent. So the postmaster is the one whose parent is no PostgreSQL
-    /// process of this directory.
+    /// A new child looks like the postmaster until it sets its process title. The postmaster is therefore the process
+    /// whose parent is not in the list.
     /// </remarks>
     public static int PostmasterOf(ReadOnlySpan<int> members)
     {
@@ -49,7 +53,9 @@ internal static class PostgresProcess
         return 0;
     }
 
-    /// <summary>A child of a postmaster calls itself <c>postgres: ...</c>; a postmaster's title is its command line.</summary>
+    /// <summary>
+    /// Whether the process title starts with <c>postgres: </c>, as it does for every child of a postmaster.
+    /// </summary>
     private static bool IsChild(int pid)
     {
         if (Proc.WaitsForDisk(pid))

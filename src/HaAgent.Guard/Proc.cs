@@ -3,13 +3,24 @@ using System.Text;
 
 namespace HaAgent.Guard;
 
-/// <summary>What <c>/proc</c> shows of single processes, without allocating.</summary>
-/// <remarks>Everything except a command line comes from the kernel's memory, so it works while a disk hangs.</remarks>
+/// <summary>Reads information about a process from <c>/proc</c>, without allocating.</summary>
+/// <remarks>
+/// Everything except the command line comes from kernel memory, so it can be read while a disk hangs.
+/// </remarks>
 internal static unsafe partial class Proc
 {
     private const int ReadOnlyCloseOnExec = 0x80000;
+    private const int PathRoom = 64;
+    private const int StatRoom = 1024;
 
-    /// <summary>What a symbolic link of a process points to; 0 bytes when it is gone or somebody else's.</summary>
+    // Field numbers in /proc/PID/stat; see proc(5).
+    private const int StateField = 3;
+    private const int ParentField = 4;
+    private const int StartTimeField = 22;
+
+    /// <summary>
+    /// Reads the link <c>/proc/PID/name</c>. The result is empty if the process has exited or belongs to another user.
+    /// </summary>
     public static ReadOnlySpan<byte> Link(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
     {
         var path = stackalloc byte[PathRoom];
@@ -21,7 +32,9 @@ internal static unsafe partial class Proc
         }
     }
 
-    /// <summary>The same. If the file was removed since, the path where it was.</summary>
+    /// <summary>
+    /// Like <see cref="Link"/>, but removes the suffix that the kernel appends to the path of a deleted file.
+    /// </summary>
     public static ReadOnlySpan<byte> Path(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
     {
         var deleted = " (deleted)"u8;
@@ -29,7 +42,10 @@ internal static unsafe partial class Proc
         return link.EndsWith(deleted) ? link[..^deleted.Length] : link;
     }
 
-    /// <summary>The first bytes of a file of a process; 0 bytes when it is gone or somebody else's.</summary>
+    /// <summary>
+    /// Reads the start of the file <c>/proc/PID/name</c>. The result is empty if the process has exited or access is
+    /// denied.
+    /// </summary>
     public static ReadOnlySpan<byte> Text(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
     {
         var path = stackalloc byte[PathRoom];
@@ -48,15 +64,15 @@ internal static unsafe partial class Proc
         }
     }
 
-    /// <summary>
-    /// A field of <c>/proc/PID/stat</c>, counted as proc(5) does, from 3 on (the second may hold anything);
-    /// 0 bytes when the process is gone.
-    /// </summary>
+    /// <summary>Reads a field of <c>/proc/PID/stat</c>. The result is empty if the process has exited.</summary>
+    /// <param name="field">
+    /// The field number as in proc(5). It must be at least 3, because field 2 can contain spaces.
+    /// </param>
     public static ReadOnlySpan<byte> Stat(int pid, int field, Span<byte> buffer)
     {
         var text = Text(pid, "stat"u8, buffer);
         var rest = text[(text.LastIndexOf((byte)')') + 1)..].TrimStart((byte)' ');
-        for (var at = 3; at < field && !rest.IsEmpty; at++)
+        for (var at = StateField; at < field && !rest.IsEmpty; at++)
         {
             var blank = rest.IndexOf((byte)' ');
             rest = blank < 0 ? default : rest[(blank + 1)..];
@@ -66,43 +82,47 @@ internal static unsafe partial class Proc
         return end < 0 ? rest : rest[..end];
     }
 
-    /// <summary>0 when the process is gone.</summary>
+    /// <summary>Returns the PID of the parent, or 0 if the process has exited.</summary>
     public static int ParentOf(int pid)
     {
         Span<byte> buffer = stackalloc byte[StatRoom];
-        return (int)Number(Stat(pid, 4, buffer));
+        return (int)Number(Stat(pid, ParentField, buffer));
     }
 
-    /// <summary>Clock ticks from boot to the start of the process; 0 when it is gone or waits to be reaped.</summary>
+    /// <summary>
+    /// Returns the start time in clock ticks since boot, or 0 if the process has exited or is a zombie.
+    /// </summary>
     public static long StartTicks(int pid)
     {
         Span<byte> buffer = stackalloc byte[StatRoom];
-        var state = Stat(pid, 3, buffer);
+        var state = Stat(pid, StateField, buffer);
         if (state.IsEmpty || state[0] is (byte)'Z' or (byte)'X')
         {
             return 0;
         }
 
-        return Number(Stat(pid, 22, buffer));
+        return Number(Stat(pid, StartTimeField, buffer));
     }
 
-    /// <summary>Whether it is stopped (by SIGSTOP, or a debugger), gone, or waits to be reaped: it runs no more.</summary>
+    /// <summary>Whether the process is stopped (by SIGSTOP or a debugger), is a zombie or has exited.</summary>
     public static bool StandsStill(int pid)
     {
         Span<byte> buffer = stackalloc byte[StatRoom];
-        var state = Stat(pid, 3, buffer);
+        var state = Stat(pid, StateField, buffer);
         return state.IsEmpty || state[0] is (byte)'T' or (byte)'t' or (byte)'Z' or (byte)'X';
     }
 
-    /// <summary>In a sleep that no signal ends.</summary>
+    /// <summary>Whether the process is in uninterruptible sleep (state D), which usually means disk I/O.</summary>
     public static bool WaitsForDisk(int pid)
     {
         Span<byte> buffer = stackalloc byte[StatRoom];
-        var state = Stat(pid, 3, buffer);
+        var state = Stat(pid, StateField, buffer);
         return !state.IsEmpty && state[0] == (byte)'D';
     }
 
-    /// <summary>Device and inode behind a link of a process, such as <c>cwd</c>; zeros when it is gone.</summary>
+    /// <summary>
+    /// Returns the device and inode of the target of a link such as <c>cwd</c>, or zeros if the process has exited.
+    /// </summary>
     public static (long Device, long Inode) Identity(int pid, ReadOnlySpan<byte> name)
     {
         var path = stackalloc byte[PathRoom];
@@ -110,7 +130,9 @@ internal static unsafe partial class Proc
         return Identity(path);
     }
 
-    /// <summary>Device and inode of a path; zeros if it does not exist. The lookup may have to read the disk.</summary>
+    /// <summary>
+    /// Returns the device and inode of a path, or zeros if it does not exist. The lookup may read from disk.
+    /// </summary>
     public static (long Device, long Inode) Identity(ReadOnlySpan<byte> path)
     {
         var terminated = stackalloc byte[path.Length + 1];
@@ -131,7 +153,7 @@ internal static unsafe partial class Proc
             : default;
     }
 
-    /// <summary>0 for what is no number.</summary>
+    /// <summary>Parses a decimal number. Returns 0 if the text is not a number.</summary>
     public static long Number(ReadOnlySpan<byte> digits)
     {
         var number = 0L;
@@ -148,18 +170,17 @@ internal static unsafe partial class Proc
         return number;
     }
 
-    private const int PathRoom = 64;
-    private const int StatRoom = 1024;
-
-    /// <summary><c>/proc/PID/name</c>, terminated.</summary>
+    /// <summary>Writes <c>/proc/PID/name</c> to <paramref name="path"/> as a NUL-terminated string.</summary>
     private static void PathOf(int pid, ReadOnlySpan<byte> name, byte* path)
     {
-        var room = new Span<byte>(path, PathRoom);
-        "/proc/"u8.CopyTo(room);
-        pid.TryFormat(room[6..], out var digits);
-        room[6 + digits] = (byte)'/';
-        name.CopyTo(room[(7 + digits)..]);
-        room[7 + digits + name.Length] = 0;
+        var prefix = "/proc/"u8;
+        var buffer = new Span<byte>(path, PathRoom);
+        prefix.CopyTo(buffer);
+        pid.TryFormat(buffer[prefix.Length..], out var digits);
+        var rest = buffer[(prefix.Length + digits)..];
+        rest[0] = (byte)'/';
+        name.CopyTo(rest[1..]);
+        rest[1 + name.Length] = 0;
     }
 
     [LibraryImport("libc", EntryPoint = "statx")]

@@ -3,27 +3,33 @@ using System.Text;
 
 namespace HaAgent.Guard;
 
-/// <summary>The PostgreSQL processes of one data directory. It finds them through <c>/proc</c> only, and ends them by signals only.</summary>
+/// <summary>
+/// Finds the PostgreSQL processes of one data directory through <c>/proc</c> and terminates them with signals.
+/// </summary>
 /// <remarks>
+/// Every PostgreSQL process has the data directory as its working directory, and <see cref="DirectoryMatch"/> compares
+/// the two. This class reads no file in the data directory. <c>/proc/PID/cwd</c> comes from kernel memory, so it can be
+/// read while the disk hangs, and a reused PID cannot be mistaken for the old process. Archive commands and single-user
+/// servers have the same working directory but are excluded.
 /// <para>
-/// <see cref="DirectoryMatch"/> decides which processes belong to the directory.
-/// Nothing here reads the data directory. <c>/proc/PID/cwd</c> comes from the kernel's memory, so it works while the disk hangs, and a reused
-/// pid cannot be mistaken for the old process. All PostgreSQL processes work in their data directory. Archive commands do so too, but they are
-/// not called postgres and are left alone. So is a single-user server.
+/// No method allocates after construction. The class is not thread-safe.
 /// </para>
-/// <para>After the constructor nothing allocates. Not for use by two threads at a time.</para>
 /// </remarks>
 public sealed unsafe partial class ServerProcesses : IDisposable
 {
     internal const int MostPasses = 50;
     internal const int PauseMs = 1;
 
-    /// <summary>A process that has got SIGKILL and is still there after this and all shorter pauses is not waited for any more.</summary>
+    /// <summary>The limit of the exponential backoff while waiting for killed processes to exit.</summary>
     private const int LongestPauseMs = 128;
 
     private const int MostMembers = 8192;
     private const int ListRoom = 64 * 1024;
     private const int LinkRoom = 4096;
+
+    // Offsets of d_reclen and d_name in struct linux_dirent64.
+    private const int EntryLengthOffset = 16;
+    private const int EntryNameOffset = 19;
 
     private readonly byte[][] _directories;
     private readonly int[] _pids = new int[MostMembers];
@@ -34,15 +40,17 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     private readonly int _proc;
     private int _before;
 
-    /// <param name="directories">The data directory's paths as the kernel may write them: canonical ones.</param>
+    /// <summary>Opens <c>/proc</c> for scanning.</summary>
+    /// <param name="directories">The canonical paths of the data directory, as the kernel may report them.</param>
     /// <exception cref="IOException"><c>/proc</c> cannot be opened.</exception>
     public ServerProcesses(params IEnumerable<string> directories)
         : this([.. directories.Select(Encoding.UTF8.GetBytes)]) { }
 
-    /// <param name="directories">Likewise, as bytes.</param>
+    /// <summary>Opens <c>/proc</c> for scanning, with a condition for sending signals.</summary>
+    /// <param name="directories">The canonical paths of the data directory in UTF-8.</param>
     /// <param name="mayKill">
-    /// It is asked for each process after we hold it. So a server that is started after the answer became "no" is never signalled, however long
-    /// this code was delayed. Null: always yes.
+    /// Called for each process after its pidfd is open; null allows every signal. A server that starts after this
+    /// callback has begun to return false is therefore never signaled, however long this code was delayed.
     /// </param>
     internal ServerProcesses(byte[][] directories, Func<bool>? mayKill = null)
     {
@@ -58,17 +66,17 @@ public sealed unsafe partial class ServerProcesses : IDisposable
 
     private Span<byte> Link => new(_link, LinkRoom);
 
-    /// <summary>The pids of the processes that are there now; valid until the next call.</summary>
+    /// <summary>Returns the PIDs of the server's processes. The span is valid until the next scan.</summary>
     public ReadOnlySpan<int> Scan()
     {
         var count = 0;
         _ = Seek(_proc, 0, 0);
         for (long length; (length = Syscall(GetDirectoryEntries, _proc, _list, ListRoom)) > 0; )
         {
-            // struct linux_dirent64: inode 8, offset 8, length of the record 2, type 1, name, 0.
-            for (var at = 0; at < length; at += *(ushort*)(_list + at + 16))
+            for (var at = 0; at < length; at += *(ushort*)(_list + at + EntryLengthOffset))
             {
-                var pid = (int)Proc.Number(MemoryMarshal.CreateReadOnlySpanFromNullTerminated(_list + at + 19));
+                var name = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(_list + at + EntryNameOffset);
+                var pid = (int)Proc.Number(name);
                 if (pid > 0 && count < MostMembers && IsMember(pid))
                 {
                     _pids[count++] = pid;
@@ -79,17 +87,25 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         return _pids.AsSpan(0, count);
     }
 
-    /// <summary>Whether the process works in the data directory and is a PostgreSQL server, but not a single-user one.</summary>
+    /// <summary>
+    /// Whether the process is a PostgreSQL process of this data directory, other than a single-user server.
+    /// </summary>
     public bool IsMember(int pid) =>
         DirectoryMatch.IsServerIn(pid, _directories, Identity) && !PostgresProcess.IsSingleUser(pid);
 
-    /// <summary>The postmaster; 0 when there is none, or when it is gone and has left other processes.</summary>
+    /// <summary>Returns the PID of the postmaster, or 0 if there is none. Its orphans may still exist.</summary>
     public int Postmaster() => PostgresProcess.PostmasterOf(Scan());
 
-    /// <summary>The data directory itself, even if it was moved. Known after its server was seen once.</summary>
+    /// <summary>
+    /// The device and inode of the data directory, which identify it even after a move. Both are zero until a server
+    /// has been seen.
+    /// </summary>
     public (long Device, long Inode) Identity { get; set; }
 
-    /// <summary>Finds <see cref="Identity"/> from the folder in which a process works. False when that is not possible.</summary>
+    /// <summary>
+    /// Sets <see cref="Identity"/> from the working directory of a process. Returns false if that directory cannot be
+    /// examined.
+    /// </summary>
     internal bool Identify(int pid)
     {
         var found = DirectoryMatch.WorkingDirectory(pid);
@@ -102,9 +118,11 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         return true;
     }
 
-    /// <summary>Ends all processes within the given time: by an immediate stop if possible, otherwise by SIGKILL.</summary>
-    /// <param name="orderly">Nanoseconds that an immediate stop (SIGQUIT) gets.</param>
-    /// <returns>Whether more than the immediate stop was needed.</returns>
+    /// <summary>
+    /// Terminates the server with an immediate shutdown (SIGQUIT), followed by SIGKILL if the shutdown takes too long.
+    /// </summary>
+    /// <param name="orderly">The timeout of the immediate shutdown, in nanoseconds.</param>
+    /// <returns>Whether SIGKILL was needed.</returns>
     public bool End(long orderly)
     {
         var began = LinuxClock.Nanoseconds(LinuxClock.Boottime);
@@ -130,31 +148,35 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         return true;
     }
 
-    /// <summary>Freezes the postmaster, kills all other processes, then the postmaster.</summary>
+    /// <summary>Stops the postmaster with SIGSTOP, kills all other processes, and then kills the postmaster.</summary>
     /// <remarks>
-    /// A frozen postmaster starts no new processes. The search is repeated until it finds nothing twice in a row, or always the same. A process
-    /// that cannot die, because it waits for a disk, does not block this for ever: the kernel will not let it run another instruction of its
-    /// own.
+    /// A stopped postmaster cannot fork new processes. The method does not wait indefinitely for a killed process that
+    /// is blocked on disk I/O. This is safe because the kernel never lets that process return to user space.
     /// </remarks>
     public void Kill()
     {
         var postmaster = SignalPostmaster(PidFd.SigStop);
 
-        // The signal is sent, but the postmaster may just be starting a process. Its state says when it has stopped.
+        // SIGSTOP is asynchronous and the postmaster may be in the middle of a fork, so wait until it has stopped.
         for (var i = 0; postmaster != 0 && i < MostPasses && !Proc.StandsStill(postmaster); i++)
         {
             Poll.Pause(PauseMs);
         }
 
         KillAllBut(postmaster, longestPause: PauseMs);
-        KillAllBut(0, LongestPauseMs);
+        KillAllBut(spared: 0, LongestPauseMs);
     }
 
-    /// <summary>Two looks in a row found nothing.</summary>
+    /// <summary>Whether two consecutive scans find no process.</summary>
     public bool IsEmpty() => Scan().IsEmpty && Scan().IsEmpty;
 
-    /// <summary>Does everything that ending a server does, but with processes that do not exist, and with no signal to this one.</summary>
-    /// <exception cref="IOException">A process cannot be held or signalled: nothing could be ended.</exception>
+    /// <summary>
+    /// Runs the termination code once, so that it is loaded before it is needed. Call this only on an instance that
+    /// matches no process.
+    /// </summary>
+    /// <exception cref="IOException">
+    /// A pidfd cannot be opened or signaled, so the guard could not terminate a server.
+    /// </exception>
     internal void Rehearse()
     {
         _ = End(orderly: 1);
@@ -166,10 +188,10 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         _ = Identify(self);
         Identity = default;
         var held = PidFd.Open(self);
-        if (held < 0 || !PidFd.Send(held, 0))
+        if (held < 0 || !PidFd.Send(held, signal: 0))
         {
             throw new IOException(
-                $"pidfd_open is refused ({Marshal.GetLastPInvokeErrorMessage()}): the guard could end nothing"
+                $"pidfd_open is not permitted ({Marshal.GetLastPInvokeErrorMessage()}): the guard cannot stop PostgreSQL"
             );
         }
 
@@ -184,10 +206,11 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     }
 
     /// <summary>
-    /// Searches again until it finds nothing twice in a row. While it finds the same processes as before, each pause is twice as long: a process
-    /// that cannot die must not cost the processor time that others need.
+    /// Scans and kills until two consecutive scans find nothing to kill. The delay doubles while the same processes
+    /// remain, so that a process that cannot exit does not make the guard waste CPU time.
     /// </summary>
-    /// <param name="longestPause">Milliseconds: it ends when it would have to wait longer than that.</param>
+    /// <param name="spared">The PID not to kill, or 0 for none.</param>
+    /// <param name="longestPause">The method returns when the delay would exceed this many milliseconds.</param>
     private void KillAllBut(int spared, int longestPause)
     {
         var (empty, pause) = (0, PauseMs);
@@ -210,7 +233,7 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         }
     }
 
-    /// <summary>True when there was anybody.</summary>
+    /// <summary>Kills the given processes except one. Returns whether there was any process to kill.</summary>
     private bool KillAllBut(int spared, ReadOnlySpan<int> members)
     {
         var any = false;
@@ -226,14 +249,14 @@ public sealed unsafe partial class ServerProcesses : IDisposable
         return any;
     }
 
-    /// <returns>The pid of the postmaster that was signalled; 0 when there is none.</returns>
+    /// <summary>Signals the postmaster and returns its PID, or 0 if no signal was sent.</summary>
     private int SignalPostmaster(int signal)
     {
         var postmaster = Postmaster();
         return postmaster != 0 && Signal(postmaster, signal) ? postmaster : 0;
     }
 
-    /// <summary>Signals a process of this server, and never another one that got its number in the meantime.</summary>
+    /// <summary>Signals a process of this server, but never another process that has reused the PID.</summary>
     private bool Signal(int pid, int signal)
     {
         var held = PidFd.Open(pid);
@@ -242,13 +265,13 @@ public sealed unsafe partial class ServerProcesses : IDisposable
             return false;
         }
 
-        // Checked again now that we hold it: the number may have been reused since the search.
+        // Check again now that the pidfd is open, because the PID may have been reused since the scan.
         var sent = IsMember(pid) && _mayKill?.Invoke() != false && PidFd.Send(held, signal);
         _ = Close(held);
         return sent;
     }
 
-    /// <summary>getdents64(2), for which glibc before 2.30 has no wrapper.</summary>
+    /// <summary>The system call number of getdents64(2), for which glibc before 2.30 has no wrapper.</summary>
     private static readonly long GetDirectoryEntries =
         RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 217 : 61;
 

@@ -1,22 +1,27 @@
 namespace HaAgent.Guard;
 
-/// <summary>What the word says of the local server.</summary>
+/// <summary>The state of a deadline record.</summary>
 public enum WordState
 {
-    /// <summary>No server here can become writable, or the operator is responsible for it.</summary>
+    /// <summary>
+    /// There is no deadline: the server cannot become writable, or the operator is responsible for it.
+    /// </summary>
     Disarmed,
 
-    /// <summary>It may be writable until the deadline.</summary>
+    /// <summary>The server may accept writes until the deadline.</summary>
     Armed,
 
-    /// <summary>The guard has ended the server. An agent that finds this has lost its lease, until no process of the server is left.</summary>
+    /// <summary>
+    /// The deadline has passed and the guard terminates the server. The agent must treat its lease as lost until no
+    /// process of the server is left.
+    /// </summary>
     Fired,
 }
 
-/// <summary>The rules of the word that agent and guard share: who may change it from what to what.</summary>
+/// <summary>The allowed transitions of the deadline field that the agent and the guard share.</summary>
 /// <remarks>
-/// 0 disarmed; -1 fired; else the deadline in nanoseconds of CLOCK_BOOTTIME. Every change is a compare-and-swap. Nothing
-/// here allocates.
+/// The field is 0 (disarmed), -1 (fired) or the deadline in nanoseconds of CLOCK_BOOTTIME. Every transition is a
+/// compare-and-swap, and none allocates.
 /// </remarks>
 public static class WordRules
 {
@@ -31,8 +36,8 @@ public static class WordRules
             _ => WordState.Fired,
         };
 
-    /// <summary>For the agent: sets a new deadline, or <see cref="Disarmed"/>.</summary>
-    /// <returns>False when the guard has fired: nothing was written.</returns>
+    /// <summary>Sets a new deadline or <see cref="Disarmed"/>. Only the agent calls this.</summary>
+    /// <returns>False if the guard has fired, in which case nothing is written.</returns>
     public static bool TrySet(ref long word, long value)
     {
         while (true)
@@ -50,10 +55,11 @@ public static class WordRules
         }
     }
 
-    /// <summary>For the guard: the deadline has come. False when it was changed in the meantime.</summary>
+    /// <summary>Marks the field as fired. The guard calls this when the deadline has passed.</summary>
+    /// <returns>False if the field no longer holds <paramref name="deadline"/>.</returns>
     public static bool TryFire(ref long word, long deadline) =>
         Interlocked.CompareExchange(ref word, Fired, deadline) == deadline;
 
-    /// <summary>After a firing, once no process of the server is left.</summary>
+    /// <summary>Disarms a fired field. Call this only when no process of the server is left.</summary>
     public static void Reset(ref long word) => Interlocked.CompareExchange(ref word, Disarmed, Fired);
 }

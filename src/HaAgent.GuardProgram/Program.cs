@@ -1,10 +1,11 @@
 using HaAgent.Guard;
 
-// The lease guard without the agent: all of it fits into memory that is locked. The agent's own program can do the same, at three times the cost.
+// This executable contains only the lease guard, so that little memory has to be locked. "haagent guard" runs the same
+// code but needs three times as much memory.
 if (args is ["guard", var wordFile])
 {
     return GuardCommand.Run(wordFile);
 }
 
-Console.Error.WriteLine("haagent-guard: the lease guard of haagent, which starts it by itself");
+Console.Error.WriteLine("haagent-guard: this is the lease guard; haagent starts it automatically");
 return 2;

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Commands;
 using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Testing.Processes;
@@ -13,7 +14,7 @@ public class Completion
     [InlineData("swi", "switchover")]
     [InlineData("re", "reinit reload remove restart resume")]
     [InlineData("--i", "--insecure")]
-    [InlineData("-c list li", "list")] // list is a file here
+    [InlineData("-c list li", "list")] // the first "list" is the value of -c
     [InlineData("list -f ", "pretty tsv json yaml yml")]
     [InlineData("list batman --format y", "yaml yml")]
     [InlineData("restart batman --p", "--pg-version --pending")]
@@ -29,7 +30,7 @@ public class Completion
         var script = folder.Write("completion", (await new Call().RunAsync("completion", "bash")).Out);
         folder.Write("NAMED FILE", "");
         var words = string.Join(' ', typed.Split(' ').Select(word => $"'{word}'"));
-        var run = await Command.RunAsync(
+        var result = await Command.RunAsync(
             "bash",
             [
                 "--norc",
@@ -42,8 +43,8 @@ public class Completion
             ],
             Soon
         );
-        Assert.Equal((0, ""), (run.ExitCode, run.Err));
-        Assert.Equal(offered, run.Out.TrimEnd('\n'));
+        Assert.Equal((0, ""), (result.ExitCode, result.Err));
+        Assert.Equal(offered, result.Out.TrimEnd('\n'));
     }
 
     [Theory]
@@ -54,25 +55,14 @@ public class Completion
     {
         var script = (await new Call().RunAsync("completion", shell)).Out;
         Assert.Matches(new Regex(registration, RegexOptions.Multiline), script);
-        Assert.All(CommandTable.All.Select(command => command.Spec), spec =>
-        {
-            Assert.Contains(spec.Name, script, Ordinal);
-            Assert.All(spec.Options.SelectMany(option => option.Names), name =>
-                Assert.Contains(
-                    shell == "fish" ? $"-{(name.Length > 2 ? "l" : "s")} {name.TrimStart('-')} " : name,
-                    script,
-                    Ordinal
-                )
-            );
-            Assert.All(spec.Arguments.SelectMany(argument => argument.Choices), choice =>
-                Assert.Contains(choice, script, Ordinal)
-            );
-        });
+        Assert.All(CommandTable.All, command => AssertScriptCovers(command.Spec, shell, script));
+
+        // Only the name of the shell function stays the same when the program has another name.
         var other = (await new Call { Program = "patronictl" }.RunAsync("completion", shell)).Out;
-        Assert.DoesNotContain("haagentctl", other.Replace("_haagentctl", "", Ordinal), Ordinal); // but for the function's name
+        Assert.DoesNotContain("haagentctl", other.Replace("_haagentctl", "", Ordinal), Ordinal);
     }
 
-    /// <summary>The shells themselves are not on every machine.</summary>
+    /// <summary>Checks the quoting with a regular expression, because zsh and fish may not be installed.</summary>
     [Theory]
     [InlineData("zsh", @"'(?:[^']|'\\'')*'")]
     [InlineData("fish", @"'(?:[^'\\]|\\.)*'")]
@@ -82,4 +72,21 @@ public class Completion
         var code = string.Join('\n', script.Split('\n').Where(line => !line.StartsWith('#')));
         Assert.DoesNotContain('\'', Regex.Replace(code, quoted, ""));
     }
+
+    private static void AssertScriptCovers(CommandSpec spec, string shell, string script)
+    {
+        Assert.Contains(spec.Name, script, Ordinal);
+        foreach (var name in spec.Options.SelectMany(option => option.Names))
+        {
+            Assert.Contains(shell == "fish" ? FormatFishOption(name) : name, script, Ordinal);
+        }
+
+        foreach (var choice in spec.Arguments.SelectMany(argument => argument.Choices))
+        {
+            Assert.Contains(choice, script, Ordinal);
+        }
+    }
+
+    private static string FormatFishOption(string name) =>
+        name.StartsWith("--", Ordinal) ? $"-l {name[2..]} " : $"-s {name[1..]} ";
 }

@@ -17,14 +17,14 @@ public sealed class The_configuration : IDisposable
     [Fact]
     public async Task Must_be_there_when_it_is_named()
     {
-        var run = await RunAsync("-c", "/nowhere.yaml", "list", "batman");
+        var result = await RunAsync("-c", "/nowhere.yaml", "list", "batman");
         Assert.Equal(
             (
                 1,
                 "",
                 "Error: Provided config file /nowhere.yaml not existing or no read rights. Check the -c/--config-file parameter\n"
             ),
-            (run.Code, run.Out, run.Error)
+            (result.Code, result.Out, result.Error)
         );
     }
 
@@ -34,20 +34,20 @@ public sealed class The_configuration : IDisposable
     public async Task Must_be_there_when_a_variable_names_it(string variable)
     {
         _environment[variable] = "/nowhere.yaml";
-        var run = await RunAsync("list", "batman");
+        var result = await RunAsync("list", "batman");
         Assert.StartsWith(
             "Error: Provided config file /nowhere.yaml not existing or no read rights.",
-            run.Error,
+            result.Error,
             Ordinal
         );
-        Assert.Equal(1, run.Code);
+        Assert.Equal(1, result.Code);
     }
 
     [Fact]
     public async Task Must_name_a_store()
     {
-        var run = await RunAsync("list", "batman");
-        Assert.Equal((1, "", NoStore), (run.Code, run.Out, run.Error));
+        var result = await RunAsync("list", "batman");
+        Assert.Equal((1, "", NoStore), (result.Code, result.Out, result.Error));
     }
 
     [Theory]
@@ -59,26 +59,26 @@ public sealed class The_configuration : IDisposable
     [InlineData("etcd3: {}", "The section etcd3 is there, but it holds no settings.")]
     public async Task Of_another_store_is_named_with_what_to_do(string section, string expected)
     {
-        var run = await RunAsync("-c", _folder.Write("other.yaml", section + "\n"), "list", "batman");
-        Assert.Equal(1, run.Code);
-        Assert.Contains(expected, run.Error, Ordinal);
-        Assert.Contains("--dcs-url etcd3://HOST:2379", run.Error, Ordinal);
+        var result = await RunAsync("-c", _folder.Write("other.yaml", section + "\n"), "list", "batman");
+        Assert.Equal(1, result.Code);
+        Assert.Contains(expected, result.Error, Ordinal);
+        Assert.Contains("--dcs-url etcd3://HOST:2379", result.Error, Ordinal);
     }
 
     [Fact]
     public async Task Is_not_needed_for_the_own_version()
     {
-        var run = await RunAsync("-c", "/nowhere.yaml", "version");
-        Assert.Equal((0, "haagentctl version 0.0.0\n"), (run.Code, run.Out));
+        var result = await RunAsync("-c", "/nowhere.yaml", "version");
+        Assert.Equal((0, "haagentctl version 0.0.0\n"), (result.Code, result.Out));
     }
 
     [Fact]
     public async Task Must_be_yaml()
     {
-        var run = await RunAsync("-c", _folder.Write("bad.yaml", "scope: [\n"), "list", "batman");
-        Assert.Equal(1, run.Code);
-        Assert.StartsWith("Error: ", run.Error, Ordinal);
-        Assert.Contains("bad.yaml", run.Error, Ordinal);
+        var result = await RunAsync("-c", _folder.Write("bad.yaml", "scope: [\n"), "list", "batman");
+        Assert.Equal(1, result.Code);
+        Assert.StartsWith("Error: ", result.Error, Ordinal);
+        Assert.Contains("bad.yaml", result.Error, Ordinal);
     }
 
     [Fact]
@@ -111,16 +111,16 @@ public sealed class The_configuration : IDisposable
     [InlineData("etcd3://x:port", "-d/--dcs-url = 'etcd3://x:port': ")]
     public async Task Refuses_a_url_that_names_no_store(string url, string error)
     {
-        var run = await RunAsync("-d", url, "list", "batman");
-        Assert.StartsWith("Error: " + error, run.Error, Ordinal);
-        Assert.Equal((1, ""), (run.Code, run.Out));
+        var result = await RunAsync("-d", url, "list", "batman");
+        Assert.StartsWith("Error: " + error, result.Error, Ordinal);
+        Assert.Equal((1, ""), (result.Code, result.Out));
     }
 
     [Fact]
     public async Task Is_overridden_by_the_url_of_a_store()
     {
-        var run = await RunAsync("-d", "consul://x", "list", "batman");
-        Assert.Contains("names consul:", run.Error, Ordinal);
+        var result = await RunAsync("-d", "consul://x", "list", "batman");
+        Assert.Contains("names consul:", result.Error, Ordinal);
         _environment["DCS_URL"] = "consul://y";
         _environment["PATRONI_ETCD3_HOST"] = "localhost";
         Assert.Contains("names consul:", (await RunAsync("list", "batman")).Error, Ordinal);
@@ -132,7 +132,7 @@ public sealed class The_configuration : IDisposable
     {
         var log = new CtlLog(TextWriter.Null, TimeProvider.System, _ => null);
         return new ConfiguredSources(_environment, TimeProvider.System).LoadSettings(
-            new(file, DcsUrl: null, Insecure: false),
+            new GlobalOptions(file, DcsUrl: null, Insecure: false),
             log
         );
     }

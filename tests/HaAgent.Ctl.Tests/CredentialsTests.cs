@@ -5,7 +5,7 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests;
 
-/// <summary>When <c>haagentctl</c> reads the REST password, and where it sends it.</summary>
+/// <summary>Tests when <c>haagentctl</c> reads the REST API password and where it sends it.</summary>
 [Collection(nameof(RealTime))]
 public sealed class CredentialsTests : IDisposable
 {
@@ -23,9 +23,9 @@ public sealed class CredentialsTests : IDisposable
         using var impostor = SelfSigned();
         await using var member = new RestMember(impostor, (200, "{}"));
         var file = _folder.Write("ca.pem", authority.ExportCertificatePem());
-        var run = await RunAsync(member, $"ctl: {{cacert: '{file}', {Credentials}}}", "pause", "batman");
+        var result = await RunAsync(member, $"ctl: {{cacert: '{file}', {Credentials}}}", "pause", "batman");
         Assert.Empty(member.Asked);
-        Assert.Contains("ctl.cacert must hold the CA", run.Error, Ordinal);
+        Assert.Contains("ctl.cacert must hold the CA", result.Error, Ordinal);
     }
 
     [Fact]
@@ -33,9 +33,9 @@ public sealed class CredentialsTests : IDisposable
     {
         await using var member = new RestMember((200, "{}"));
         var settings = $"restapi: {{listen: 'a:1', certfile: /a.crt, {Credentials}}}";
-        var run = await RunAsync(member, settings, "pause", "batman");
+        var result = await RunAsync(member, settings, "pause", "batman");
         Assert.Empty(member.Asked);
-        Assert.Contains("does not use TLS", run.Error, Ordinal);
+        Assert.Contains("does not use TLS", result.Error, Ordinal);
 
         await RunAsync(member, settings, "-k", "pause", "batman");
         Assert.Equal([Header], member.Authorizations);
@@ -73,8 +73,8 @@ public sealed class CredentialsTests : IDisposable
     public async Task Fails_WhenThePasswordIsMissing()
     {
         await using var member = new RestMember((200, "{}"));
-        var run = await RunAsync(member, "ctl: {authentication: {username: a}}", "pause", "batman");
-        Assert.StartsWith("Error: ctl.authentication.password: is not set.", run.Error, Ordinal);
+        var result = await RunAsync(member, "ctl: {authentication: {username: a}}", "pause", "batman");
+        Assert.StartsWith("Error: ctl.authentication.password: is not set.", result.Error, Ordinal);
         Assert.Empty(member.Asked);
     }
 

@@ -25,7 +25,7 @@ public sealed class CtlConfigurationFuzzTests : IDisposable
             var file = _folder.Write("ctl.yml", HostileYaml.Render(JsonNode.Parse(Valid)!.AsObject(), input.Item1));
             try
             {
-                CreateClients(new(file, input.Item2, Insecure: false));
+                CreateClients(new GlobalOptions(file, input.Item2, Insecure: false));
             }
             catch (ConfigurationException error)
             {

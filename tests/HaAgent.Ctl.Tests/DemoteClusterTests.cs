@@ -17,9 +17,9 @@ public class DemoteClusterTests
             seen["members/n0"] = Given.Primary("10.0.0.1").Replace("\"primary\"", "\"standby_leader\"", Ordinal)
         );
 
-        var run = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", "10.9.9.9", "--force");
+        var result = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", "10.9.9.9", "--force");
 
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
         Assert.Equal("""{"ttl":40,"standby_cluster":{"host":"10.9.9.9"}}""", cluster["config"]);
     }
 
@@ -32,10 +32,10 @@ public class DemoteClusterTests
         await using var leader = new RestMember((403, body));
         var cluster = Given.Three(leader.Url);
 
-        var run = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", host, "--force");
+        var result = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", host, "--force");
 
-        Assert.Equal((1, 0), (run.Code, cluster.Writes));
-        Assert.Contains(error, run.Error, Ordinal);
+        Assert.Equal((1, 0), (result.Code, cluster.Writes));
+        Assert.Contains(error, result.Error, Ordinal);
     }
 
     [Fact]
@@ -45,9 +45,9 @@ public class DemoteClusterTests
         var cluster = Given.Three(leader.Url);
         cluster.BeforeWrite = seen => seen["config"] = """{"ttl":40}""";
 
-        var run = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", "10.9.9.9", "--force");
+        var result = await new Call(cluster).RunAsync("demote-cluster", "batman", "--host", "10.9.9.9", "--force");
 
-        Assert.Equal((1, 0), (run.Code, cluster.Writes));
-        Assert.Contains("changed concurrently", run.Error, Ordinal);
+        Assert.Equal((1, 0), (result.Code, cluster.Writes));
+        Assert.Contains("changed concurrently", result.Error, Ordinal);
     }
 }

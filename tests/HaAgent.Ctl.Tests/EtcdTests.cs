@@ -4,14 +4,14 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Ctl.Tests;
 
-/// <summary>Against a real etcd that holds what a real three-node cluster wrote (dcs-layout.md 2).</summary>
+/// <summary>Runs commands against a real etcd that holds keys captured from a three-node cluster.</summary>
 [Collection(nameof(RealTime))]
 public sealed class A_cluster_in_etcd : IAsyncLifetime
 {
     private const string Config =
         """{"ttl":20,"loop_wait":2,"retry_timeout":4,"maximum_lag_on_failover":1048576,"postgresql":{"use_pg_rewind":true,"use_slots":true,"parameters":{"max_connections":50,"wal_level":"logical"}},"slots":{"perm1":{"type":"physical"},"lslot":{"type":"logical","database":"postgres","plugin":"pgoutput"}},"failsafe_mode":true,"synchronous_mode":"quorum"}""";
 
-    private EtcdServers _etcd = null!; // made before the first test
+    private EtcdServers _etcd = null!; // set by InitializeAsync
 
     public async ValueTask InitializeAsync() => _etcd = await EtcdServers.StartAsync();
 
@@ -21,7 +21,7 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
     public async Task Is_listed()
     {
         await WriteRealClusterAsync();
-        var run = await RunAsync("list", "batman");
+        var result = await RunAsync("list", "batman");
         Assert.Equal(
             """
             + Cluster: batman (7710413840860529352) ---------+----+-------------+-----+------------+-----+-----------------+-----------------------------+-----------------+
@@ -39,24 +39,24 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
                                   to: n0
 
             """,
-            run.Out
+            result.Out
         );
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
     }
 
     [Fact]
     public async Task Is_empty_when_nothing_is_there()
     {
-        var run = await RunAsync("list", "nowhere", "-f", "json");
-        Assert.Equal((0, "[]\n", ""), (run.Code, run.Out, run.Error));
+        var result = await RunAsync("list", "nowhere", "-f", "json");
+        Assert.Equal((0, "[]\n", ""), (result.Code, result.Out, result.Error));
     }
 
     [Fact]
     public async Task Gets_a_changed_configuration_unless_it_was_changed_meanwhile()
     {
         await WriteRealClusterAsync();
-        var run = await RunAsync("edit-config", "batman", "-q", "--force", "-s", "pause=true", "-s", "slots=null");
-        Assert.Equal((0, "Configuration changed\n"), (run.Code, run.Out));
+        var result = await RunAsync("edit-config", "batman", "-q", "--force", "-s", "pause=true", "-s", "slots=null");
+        Assert.Equal((0, "Configuration changed\n"), (result.Code, result.Out));
         var changed = Config.Replace(
             ""","slots":{"perm1":{"type":"physical"},"lslot":{"type":"logical","database":"postgres","plugin":"pgoutput"}}""",
             "",
@@ -83,17 +83,17 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
     public async Task Gets_a_failover_request_when_no_member_can_be_reached()
     {
         await WriteRealClusterAsync();
-        var run = await RunAsync("failover", "batman", "--candidate", "n2", "--force");
-        Assert.Equal((0, """{"member":"n2"}"""), (run.Code, await GetAsync("failover")));
+        var result = await RunAsync("failover", "batman", "--candidate", "n2", "--force");
+        Assert.Equal((0, """{"member":"n2"}"""), (result.Code, await GetAsync("failover")));
     }
 
     [Fact]
     public async Task Loses_a_scheduled_switchover_when_no_member_can_be_reached()
     {
         await WriteRealClusterAsync();
-        var run = await RunAsync("flush", "batman", "switchover");
-        Assert.Equal((0, "{}"), (run.Code, await GetAsync("failover")));
-        Assert.EndsWith(" Could not find any accessible member of cluster batman\n", run.Out, Ordinal);
+        var result = await RunAsync("flush", "batman", "switchover");
+        Assert.Equal((0, "{}"), (result.Code, await GetAsync("failover")));
+        Assert.EndsWith(" Could not find any accessible member of cluster batman\n", result.Out, Ordinal);
     }
 
     [Fact]
@@ -101,8 +101,8 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
     {
         await WriteRealClusterAsync();
         await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman2/leader", "other");
-        var run = await RunAsync([], "batman\nYes I am aware\nn0\n", ["remove", "batman"]);
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        var result = await RunAsync([], "batman\nYes I am aware\nn0\n", ["remove", "batman"]);
+        Assert.Equal((0, ""), (result.Code, result.Error));
         var left = await EtcdCtl.RunAsync(_etcd.Hosts, "get", "--keys-only", "--prefix", "/service/");
         Assert.Equal("/service/batman2/leader", left.Trim());
     }
@@ -111,11 +111,11 @@ public sealed class A_cluster_in_etcd : IAsyncLifetime
     public async Task Is_given_up_after_a_while_when_etcd_does_not_answer()
     {
         _etcd.Members[0].Freeze();
-        var run = await RunAsync("list", "batman");
-        Assert.Equal((1, ""), (run.Code, run.Out));
+        var result = await RunAsync("list", "batman");
+        Assert.Equal((1, ""), (result.Code, result.Out));
         Assert.StartsWith(
-            $"Error: Cannot read the cluster from etcd at {_etcd.Hosts}: check that it runs",
-            run.Error,
+            $"Error: Cannot read the cluster from etcd at {_etcd.Hosts}: check that etcd is running",
+            result.Error,
             Ordinal
         );
     }

@@ -4,7 +4,7 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests;
 
-/// <summary>Each way in which a word of any command can be wrong.</summary>
+/// <summary>Generates the possible usage errors for every option and argument of every command.</summary>
 public class Every_word_of_every_command
 {
     public static TheoryData<string, string> Wrong =>
@@ -13,7 +13,7 @@ public class Every_word_of_every_command
                 .All.SelectMany(command =>
                     OfOptions(command.Spec)
                         .Concat(OfArguments(command.Spec))
-                        .Select(fault => ($"{command.Spec.Name} {fault.Words}", fault.Sentence))
+                        .Select(error => ($"{command.Spec.Name} {error.Arguments}", error.Message))
                 )
                 .Concat(OfOptions(CommonOptions.Global)),
         ];
@@ -22,13 +22,13 @@ public class Every_word_of_every_command
     [MemberData(nameof(Wrong))]
     public async Task Is_refused_in_its_own_sentence(string words, string sentence)
     {
-        var run = await new Call(Given.Three()).RunAsync(words.Split(" ", StringSplitOptions.RemoveEmptyEntries));
-        Assert.Equal((2, ""), (run.Code, run.Out));
-        Assert.StartsWith("Usage: haagentctl ", run.Error, Ordinal);
-        Assert.EndsWith($" --help' for help.\n\nError: {sentence}\n", run.Error, Ordinal);
+        var result = await new Call(Given.Three()).RunAsync(words.Split(" ", StringSplitOptions.RemoveEmptyEntries));
+        Assert.Equal((2, ""), (result.Code, result.Out));
+        Assert.StartsWith("Usage: haagentctl ", result.Error, Ordinal);
+        Assert.EndsWith($" --help' for help.\n\nError: {sentence}\n", result.Error, Ordinal);
     }
 
-    private static IEnumerable<(string Words, string Sentence)> OfOptions(CommandSpec spec)
+    private static IEnumerable<(string Arguments, string Message)> OfOptions(CommandSpec spec)
     {
         var arguments = string.Concat(
             spec.Arguments.Where(argument => argument.Count == ArgumentCount.One)
@@ -37,45 +37,39 @@ public class Every_word_of_every_command
         return OfOptions(spec.Options)
             .Append(("--nonsense", "No such option: --nonsense"))
             .Append(("-?", "No such option: -?"))
-            .Select(fault => (arguments + fault.Item1, fault.Item2));
+            .Select(error => (arguments + error.Item1, error.Item2));
     }
 
-    private static IEnumerable<(string Words, string Sentence)> OfOptions(OptionSpec[] options)
-    {
-        foreach (var option in options)
-        {
-            var all = string.Join(" / ", option.Names.Select(name => $"'{name}'"));
-            foreach (var name in option.Names)
-            {
-                if (option.TakesValue)
-                {
-                    yield return (name, $"Option '{name}' requires an argument.");
-                }
-                else if (name.StartsWith("--", Ordinal))
-                {
-                    yield return ($"{name}=1", $"Option '{name}' does not take a value.");
-                }
+    private static IEnumerable<(string Words, string Sentence)> OfOptions(OptionSpec[] options) =>
+        options.SelectMany(option => option.Names.SelectMany(name => GetErrorsForName(option, name)));
 
-                var fault = option.Kind switch
-                {
-                    OptionKind.Integer => "'1.5' is not a valid integer.",
-                    OptionKind.Number => "'1.5s' is not a valid float.",
-                    OptionKind.Choice =>
-                        $"'1.5' is not one of {string.Join(", ", option.Choices.Select(choice => $"'{choice}'"))}.",
-                    _ => null,
-                };
-                if (fault is not null)
-                {
-                    yield return (
-                        $"{name} {(option.Kind == OptionKind.Number ? "1.5s" : "1.5")}",
-                        $"Invalid value for {all}: {fault}"
-                    );
-                }
-            }
+    private static IEnumerable<(string Words, string Sentence)> GetErrorsForName(OptionSpec option, string name)
+    {
+        if (option.TakesValue)
+        {
+            yield return (name, $"Option '{name}' requires an argument.");
+        }
+        else if (name.StartsWith("--", Ordinal))
+        {
+            yield return ($"{name}=1", $"Option '{name}' does not take a value.");
+        }
+
+        var value = option.Kind == OptionKind.Number ? "1.5s" : "1.5";
+        var problem = option.Kind switch
+        {
+            OptionKind.Integer => "is not a valid integer.",
+            OptionKind.Number => "is not a valid float.",
+            OptionKind.Choice => $"is not one of {string.Join(", ", option.Choices.Select(choice => $"'{choice}'"))}.",
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            var allNames = string.Join(" / ", option.Names.Select(alias => $"'{alias}'"));
+            yield return ($"{name} {value}", $"Invalid value for {allNames}: '{value}' {problem}");
         }
     }
 
-    private static IEnumerable<(string Words, string Sentence)> OfArguments(CommandSpec spec)
+    private static IEnumerable<(string Arguments, string Message)> OfArguments(CommandSpec spec)
     {
         if (spec.Arguments.FirstOrDefault(argument => argument.Count == ArgumentCount.One) is { } needed)
         {

@@ -11,10 +11,10 @@ public class Help
     [Fact]
     public async Task Lists_every_verb_once()
     {
-        var run = await new Call().RunAsync("--help");
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        var result = await new Call().RunAsync("--help");
+        Assert.Equal((0, ""), (result.Code, result.Error));
         Assert.All(CommandTable.All, command =>
-            Assert.Single(run.Out.Split('\n'), line => line.StartsWith($"  {command.Spec.Name} ", Ordinal))
+            Assert.Single(result.Out.Split('\n'), line => line.StartsWith($"  {command.Spec.Name} ", Ordinal))
         );
     }
 
@@ -22,16 +22,15 @@ public class Help
     [MemberData(nameof(Verbs))]
     public async Task Is_there_for_every_verb_whatever_else_is_missing(string verb)
     {
-        var run = await new Call { Program = "patronictl" }.RunAsync(verb, "--help");
-        Assert.Equal((0, ""), (run.Code, run.Error));
-        Assert.StartsWith($"Usage: patronictl {verb} [OPTIONS]", run.Out, Ordinal);
-        Assert.Contains("\n  --help  ", run.Out, Ordinal);
-        Assert.Contains("\nExamples:\n  ", run.Out, Ordinal);
-        Assert.DoesNotContain("haagentctl", run.Out, Ordinal);
-        Assert.All(run.Out.Split('\n').Skip(1), line => Assert.True(line.Length <= 100, line));
+        var result = await new Call { Program = "patronictl" }.RunAsync(verb, "--help");
+        Assert.Equal((0, ""), (result.Code, result.Error));
+        Assert.StartsWith($"Usage: patronictl {verb} [OPTIONS]", result.Out, Ordinal);
+        Assert.Contains("\n  --help  ", result.Out, Ordinal);
+        Assert.Contains("\nExamples:\n  ", result.Out, Ordinal);
+        Assert.DoesNotContain("haagentctl", result.Out, Ordinal);
+        Assert.All(result.Out.Split('\n').Skip(1), line => Assert.True(line.Length <= 100, line));
     }
 
-    /// <summary>An example that the program does not take is worse than none.</summary>
     [Theory]
     [MemberData(nameof(Verbs))]
     public void Has_examples_that_are_understood(string verb)
@@ -69,7 +68,7 @@ public class Help
         Assert.Equal(coloured, (await call.RunAsync("list", "--help")).Out.Contains('\u001b'));
     }
 
-    /// <summary>As a shell would split it; double quotes only.</summary>
+    /// <summary>Splits a command line as a shell would. Only double quotes are supported.</summary>
     private static IEnumerable<string> Words(string line) =>
         line.Split('"')
             .SelectMany((part, at) => at % 2 == 1 ? [part] : part.Split(' ', StringSplitOptions.RemoveEmptyEntries));

@@ -8,7 +8,9 @@ namespace HaAgent.Ctl.Tests;
 
 public class InputFuzzTests
 {
-    /// <summary>Commands that read the DCS and contact no member. Those that ask a question get no answer.</summary>
+    /// <summary>
+    /// Commands that read the DCS but contact no member. Those that prompt are aborted by the empty input.
+    /// </summary>
     private static readonly Gen<string> Command = HostileInput.OneOf(
         "list batman",
         "list batman -e",

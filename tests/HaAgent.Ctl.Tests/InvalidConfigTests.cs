@@ -14,9 +14,9 @@ public class InvalidConfigTests
     public async Task WritesNothing_WhenTheChangeIsInvalid(string pair, string message)
     {
         var cluster = Given.Three();
-        var run = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-s", pair);
-        Assert.Equal((1, 0), (run.Code, cluster.Writes));
-        Assert.Contains(message, run.Error, Ordinal);
+        var result = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-s", pair);
+        Assert.Equal((1, 0), (result.Code, cluster.Writes));
+        Assert.Contains(message, result.Error, Ordinal);
     }
 
     [Fact]
@@ -24,9 +24,9 @@ public class InvalidConfigTests
     {
         var cluster = Given.Three();
         cluster["config"] = """{"ttl":1e999,"loop_wait":"x","a":"\ud800"}""";
-        var run = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-s", "loop_wait=5");
-        Assert.Equal((0, 1), (run.Code, cluster.Writes));
-        Assert.Contains("still has an invalid setting: ttl = '1e999'", run.Error, Ordinal);
+        var result = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-s", "loop_wait=5");
+        Assert.Equal((0, 1), (result.Code, cluster.Writes));
+        Assert.Contains("still has an invalid setting: ttl = '1e999'", result.Error, Ordinal);
     }
 
     [Theory]
@@ -41,9 +41,9 @@ public class InvalidConfigTests
         cluster["members/n0"] = Given.Primary("10.0.0.1", leader.Url, HaAgentField);
         cluster["members/n2"] = Given.Replica("10.0.0.3", replica.Url, more: HaAgentField);
 
-        var run = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-p", "work_mem=x");
+        var result = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-p", "work_mem=x");
 
-        Assert.Equal((code, error, 1 - code), (run.Code, run.Error, cluster.Writes));
+        Assert.Equal((code, error, 1 - code), (result.Code, result.Error, cluster.Writes));
         Assert.Equal(["""POST /check-config {"postgresql":{"parameters":{"work_mem":"x"}}}"""], leader.Asked);
     }
 
@@ -54,7 +54,7 @@ public class InvalidConfigTests
         var cluster = Given.Three();
         cluster["members/n0"] = Given.Primary("10.0.0.1", leader.Url, HaAgentField);
 
-        var run = await new Call(cluster).RunAsync(
+        var result = await new Call(cluster).RunAsync(
             "edit-config",
             "--force",
             "-s",
@@ -62,7 +62,7 @@ public class InvalidConfigTests
             "batman"
         );
 
-        Assert.Equal((1, 0), (run.Code, cluster.Writes));
+        Assert.Equal((1, 0), (result.Code, cluster.Writes));
         Assert.Equal(["""POST /check-config {"postgresql":{"before_stop":"x"}}"""], leader.Asked);
     }
 
@@ -73,9 +73,12 @@ public class InvalidConfigTests
         cluster["config"] = """{"pause":"maybe"}""";
         cluster["members/n0"] = Given.Primary("h", more: ""","pause":true,"haagent":{"invalid_settings":["a"]}""");
 
-        var run = await new Call(cluster).RunAsync("list", "batman");
+        var result = await new Call(cluster).RunAsync("list", "batman");
 
-        Assert.Matches(" Maintenance mode: on\n Invalid setting: pause = 'maybe'.*\n Invalid setting: a\n$", run.Out);
+        Assert.Matches(
+            " Maintenance mode: on\n Invalid setting: pause = 'maybe'.*\n Invalid setting: a\n$",
+            result.Out
+        );
     }
 
     [Theory]

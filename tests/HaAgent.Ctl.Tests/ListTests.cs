@@ -7,7 +7,7 @@ public class The_member_table
     [Fact]
     public async Task Has_a_title_two_lag_columns_and_ports_where_members_share_a_host()
     {
-        var run = await new Call(Given.Batman()).RunAsync("list", "batman");
+        var result = await new Call(Given.Batman()).RunAsync("list", "batman");
         Assert.Equal(
             """
             + Cluster: batman (7277694203142172922) -+-----------+----+-------------+-----+------------+-----+
@@ -18,21 +18,21 @@ public class The_member_table
             +-------------+----------------+---------+-----------+----+-------------+-----+------------+-----+
 
             """,
-            run.Out
+            result.Out
         );
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
     }
 
     [Fact]
     public async Task Leaves_ports_out_where_all_members_use_the_usual_one_on_hosts_of_their_own()
     {
-        var run = await new Call(Given.Three()).RunAsync("list", "batman");
+        var result = await new Call(Given.Three()).RunAsync("list", "batman");
         Assert.Contains(
             "| n0     | 10.0.0.1 | Leader  | running   |  1 |             |     |            |     |",
-            run.Out,
+            result.Out,
             Ordinal
         );
-        Assert.DoesNotContain("5432", run.Out, Ordinal);
+        Assert.DoesNotContain("5432", result.Out, Ordinal);
     }
 
     [Fact]
@@ -40,14 +40,14 @@ public class The_member_table
     {
         var cluster = Given.Three();
         cluster["members/n2"] = Given.Replica("10.0.0.2");
-        var run = await new Call(cluster).RunAsync("list", "batman");
-        Assert.Contains("| 10.0.0.1:5432 |", run.Out, Ordinal);
+        var result = await new Call(cluster).RunAsync("list", "batman");
+        Assert.Contains("| 10.0.0.1:5432 |", result.Out, Ordinal);
     }
 
     [Fact]
     public async Task Is_empty_and_uninitialized_for_a_cluster_that_does_not_exist()
     {
-        var run = await new Call().RunAsync("list", "nowhere");
+        var result = await new Call().RunAsync("list", "nowhere");
         Assert.Equal(
             """
             + Cluster: nowhere (uninitialized) -+-------------+-----+------------+-----+
@@ -56,17 +56,17 @@ public class The_member_table
             +--------+------+------+-------+----+-------------+-----+------------+-----+
 
             """,
-            run.Out
+            result.Out
         );
-        Assert.Equal(0, run.Code);
+        Assert.Equal(0, result.Code);
     }
 
     [Fact]
     public async Task Cuts_a_title_that_is_longer_than_the_table()
     {
         var name = new string('x', 100);
-        var run = await new Call(new StoredCluster(), name).RunAsync("list", name);
-        var lines = run.Out.Split('\n');
+        var result = await new Call(new StoredCluster(), name).RunAsync("list", name);
+        var lines = result.Out.Split('\n');
         Assert.Equal(lines[1].Length, lines[0].Length);
         Assert.EndsWith("x+", lines[0], Ordinal);
     }
@@ -74,22 +74,22 @@ public class The_member_table
     [Fact]
     public async Task Says_initializing_while_a_bootstrap_runs()
     {
-        var run = await new Call(new StoredCluster { ["initialize"] = "" }).RunAsync("list", "batman");
-        Assert.StartsWith("+ Cluster: batman (initializing) ", run.Out, Ordinal);
+        var result = await new Call(new StoredCluster { ["initialize"] = "" }).RunAsync("list", "batman");
+        Assert.StartsWith("+ Cluster: batman (initializing) ", result.Out, Ordinal);
     }
 
     [Theory]
-    [InlineData(524_288, 0)] // half of a mebibyte: to the even number below
+    [InlineData(524_288, 0)] // 0.5 MiB rounds down
     [InlineData(524_289, 1)]
-    [InlineData(1_572_864, 2)] // one and a half: to the even number above
-    [InlineData(2_621_440, 2)] // two and a half: to the even number below
+    [InlineData(1_572_864, 2)] // 1.5 MiB rounds up
+    [InlineData(2_621_440, 2)] // 2.5 MiB rounds down
     [InlineData(-5_000_000, 0)]
     public async Task Rounds_lag_to_whole_mebibytes_half_to_even(long behind, long shown)
     {
         var cluster = Given.Three();
         cluster["members/n1"] = Given.Replica("10.0.0.2", lsn: 67108960 - behind);
-        var run = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
-        var member = System.Text.Json.Nodes.JsonNode.Parse(run.Out)!.AsArray()[1]!;
+        var result = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
+        var member = System.Text.Json.Nodes.JsonNode.Parse(result.Out)!.AsArray()[1]!;
         Assert.Equal((shown, shown), (member["Receive Lag"]!.GetValue<long>(), member["Replay Lag"]!.GetValue<long>()));
     }
 
@@ -125,8 +125,8 @@ public class The_member_table
         var cluster = Given.Three();
         cluster["members/n1"] =
             $$"""{"conn_url":"postgres://10.0.0.2:5432/postgres",{{state}}"state":"running","role":"replica","xlog_location":67108960}""";
-        var run = await new Call(cluster).RunAsync("list", "batman", "-f", "tsv");
-        var cells = run.Out.Split('\n')[2].Split('\t');
+        var result = await new Call(cluster).RunAsync("list", "batman", "-f", "tsv");
+        var cells = result.Out.Split('\n')[2].Split('\t');
         Assert.Equal((received, replayed), (cells[6], cells[8]));
     }
 
@@ -152,8 +152,8 @@ public class The_member_table
         var cluster = Given.Three();
         cluster["config"] = config;
         cluster["sync"] = sync;
-        var run = await new Call(cluster).RunAsync("list", "batman", "-f", "tsv");
-        Assert.Equal(roles, string.Join(',', run.Out.Split('\n')[1..4].Select(line => line.Split('\t')[3])));
+        var result = await new Call(cluster).RunAsync("list", "batman", "-f", "tsv");
+        Assert.Equal(roles, string.Join(',', result.Out.Split('\n')[1..4].Select(line => line.Split('\t')[3])));
     }
 
     [Theory]
@@ -167,13 +167,13 @@ public class The_member_table
         cluster["members/n1"] =
             $$"""{"conn_url":"postgres://10.0.0.2:5432/postgres","state":"{{state}}","role":"replica"}""";
         var plain = (await new Call(cluster).RunAsync("list", "batman")).Out;
-        var run = await new Call(cluster)
+        var result = await new Call(cluster)
         {
             OnScreen = true,
             Environment = new() { ["TERM"] = "xterm" },
         }.RunAsync("list", "batman");
         Assert.DoesNotContain('\u001b', plain);
-        Assert.Equal(plain.Replace($"| {state} ", $"| {shown} ", Ordinal), run.Out);
+        Assert.Equal(plain.Replace($"| {state} ", $"| {shown} ", Ordinal), result.Out);
     }
 
     [Fact]
@@ -181,8 +181,8 @@ public class The_member_table
     {
         var cluster = Given.Three();
         cluster["leader"] = null;
-        var run = await new Call(cluster).RunAsync("list", "batman", "-f", "tsv");
-        Assert.Contains("batman\tn0\t10.0.0.1\tReplica\trunning\t1\tunknown\t\t0/4000060\t0\n", run.Out, Ordinal);
+        var result = await new Call(cluster).RunAsync("list", "batman", "-f", "tsv");
+        Assert.Contains("batman\tn0\t10.0.0.1\tReplica\trunning\t1\tunknown\t\t0/4000060\t0\n", result.Out, Ordinal);
     }
 
     [Fact]
@@ -216,8 +216,8 @@ public class The_member_table
             "10.0.0.3",
             more: ""","scheduled_restart":{"schedule":"2099-01-01T00:00:00+00:00","role":"replica","postgres_version":"16.1"}"""
         );
-        var run = await new Call(cluster).RunAsync("list", "batman");
-        Assert.Contains("| 2099-01-01T00:00:00+00:00 if version < 16.1 |", run.Out, Ordinal);
+        var result = await new Call(cluster).RunAsync("list", "batman");
+        Assert.Contains("| 2099-01-01T00:00:00+00:00 if version < 16.1 |", result.Out, Ordinal);
     }
 
     [Fact]
@@ -251,10 +251,10 @@ public class The_member_table
     [Fact]
     public async Task Has_all_columns_when_asked_for_them()
     {
-        var run = await new Call(Given.Three()).RunAsync("list", "batman", "-e", "-f", "tsv");
+        var result = await new Call(Given.Three()).RunAsync("list", "batman", "-e", "-f", "tsv");
         Assert.Equal(
             "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\tPending restart\tPending restart reason\tScheduled restart\tTags",
-            run.Out.Split('\n')[0]
+            result.Out.Split('\n')[0]
         );
     }
 
@@ -264,7 +264,7 @@ public class The_member_table
         var cluster = Given.Three();
         cluster["config"] = """{"pause":true}""";
         cluster["failover"] = """{"leader":"n0","member":"n2","scheduled_at":"2023-09-13T18:00:00-03:00"}""";
-        var run = await new Call(cluster).RunAsync("list", "batman");
+        var result = await new Call(cluster).RunAsync("list", "batman");
         Assert.EndsWith(
             """
             +
@@ -274,7 +274,7 @@ public class The_member_table
                                   to: n2
 
             """,
-            run.Out,
+            result.Out,
             Ordinal
         );
         var json = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
@@ -288,19 +288,19 @@ public class The_member_table
         cluster["members/n1"] =
             """{"state":"creating replica","role":"uninitialized","haagent":{"copied_bytes":1234567890}}""";
         cluster["members/n2"] =
-            """{"state":"stopped","role":"uninitialized","haagent":{"trouble":"no copy of the cluster could be made in 2 tries: the log of this member says why"}}""";
-        var run = await new Call(cluster).RunAsync("list", "batman");
+            """{"state":"stopped","role":"uninitialized","haagent":{"trouble":"replica creation failed twice"}}""";
+        var result = await new Call(cluster).RunAsync("list", "batman");
         Assert.EndsWith(
             """
             +
-             n1: is being copied, 1,234 MB are there
-             n2: no copy of the cluster could be made in 2 tries: the log of this member says why
+             n1: base backup in progress, 1,234 MB copied
+             n2: replica creation failed twice
 
             """,
-            run.Out,
+            result.Out,
             Ordinal
         );
         var json = await new Call(cluster).RunAsync("list", "batman", "-f", "json");
-        Assert.Contains("\"Trouble\": \"no copy of the cluster", json.Out, Ordinal);
+        Assert.Contains("\"Trouble\": \"replica creation failed", json.Out, Ordinal);
     }
 }

@@ -10,15 +10,15 @@ public class LogicalSlotTests
     public async Task RefusesSwitchover_WhenForcedWithoutTheFlag()
     {
         await using var leader = new RestMember((200, "done"));
-        var run = await new Call(WithoutCopy(leader.Url)).RunAsync(
+        var result = await new Call(WithoutCopy(leader.Url)).RunAsync(
             "switchover",
             "batman",
             "--candidate",
             "n1",
             "--force"
         );
-        Assert.Equal(1, run.Code);
-        Assert.Contains("n1 has no usable copy of the logical slot cdc", run.Error, Ordinal);
+        Assert.Equal(1, result.Code);
+        Assert.Contains("n1 has no usable copy of the logical slot cdc", result.Error, Ordinal);
         Assert.Empty(leader.Asked);
     }
 

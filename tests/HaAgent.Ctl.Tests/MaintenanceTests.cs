@@ -20,8 +20,8 @@ public class Maintenance_mode
         cluster["config"] = config;
         cluster["leader"] = "n1";
         cluster["members/n1"] = Given.Replica("10.0.0.2", leader.Url);
-        var run = await new Call(cluster).RunAsync(verb, "batman");
-        Assert.Equal((0, report, ""), (run.Code, run.Out, run.Error));
+        var result = await new Call(cluster).RunAsync(verb, "batman");
+        Assert.Equal((0, report, ""), (result.Code, result.Out, result.Error));
         Assert.Equal([request], leader.Asked);
         Assert.Empty(other.Asked);
     }
@@ -33,8 +33,8 @@ public class Maintenance_mode
     {
         var cluster = Given.Three();
         cluster["config"] = config;
-        var run = await new Call(cluster).RunAsync(verb, "batman");
-        Assert.Equal((1, error, ""), (run.Code, run.Error, run.Out));
+        var result = await new Call(cluster).RunAsync(verb, "batman");
+        Assert.Equal((1, error, ""), (result.Code, result.Error, result.Out));
     }
 
     [Fact]
@@ -43,18 +43,18 @@ public class Maintenance_mode
         await using var other = new RestMember((200, "{}"));
         var cluster = Given.Three(other.Url);
         cluster["members/n0"] = Given.Primary("10.0.0.1", RestMember.Nobody);
-        var run = await new Call(cluster).RunAsync("pause", "batman");
-        Assert.Equal((0, "Success: cluster management is paused\n"), (run.Code, run.Out));
-        Assert.Contains(" - WARNING - Member n0 is not accessible: ", run.Error, Ordinal);
+        var result = await new Call(cluster).RunAsync("pause", "batman");
+        Assert.Equal((0, "Success: cluster management is paused\n"), (result.Code, result.Out));
+        Assert.Contains(" - WARNING - Member n0 is not accessible: ", result.Error, Ordinal);
         Assert.Single(other.Asked);
     }
 
     [Fact]
     public async Task Is_not_switched_when_nobody_can_be_reached()
     {
-        var run = await new Call(Given.Three(RestMember.Nobody)).RunAsync("pause", "batman");
-        Assert.Equal(1, run.Code);
-        Assert.EndsWith("\nError: Can not find accessible cluster member\n", run.Error, Ordinal);
+        var result = await new Call(Given.Three(RestMember.Nobody)).RunAsync("pause", "batman");
+        Assert.Equal(1, result.Code);
+        Assert.EndsWith("\nError: Can not find accessible cluster member\n", result.Error, Ordinal);
     }
 
     [Theory]
@@ -65,8 +65,11 @@ public class Maintenance_mode
         await using var member = new RestMember((409, "try again"));
         var cluster = Given.Three(member.Url);
         cluster["config"] = config;
-        var run = await new Call(cluster).RunAsync(verb, "batman");
-        Assert.Equal((0, $"Failed: {verb} cluster management status code=409, (try again)\n"), (run.Code, run.Out));
+        var result = await new Call(cluster).RunAsync(verb, "batman");
+        Assert.Equal(
+            (0, $"Failed: {verb} cluster management status code=409, (try again)\n"),
+            (result.Code, result.Out)
+        );
         Assert.Single(member.Asked);
     }
 
@@ -75,15 +78,16 @@ public class Maintenance_mode
     {
         await using var member = new RestMember((200, "{}"));
         var cluster = Given.Three(member.Url);
-        cluster["members/n3"] = """{"conn_url":"postgres://10.0.0.4:5432/postgres","state":"stopped"}"""; // without an API: not waited for
+        // The command does not wait for n3, which has no REST API.
+        cluster["members/n3"] = """{"conn_url":"postgres://10.0.0.4:5432/postgres","state":"stopped"}""";
         cluster.BeforeRead(_ => { });
         cluster.BeforeRead(seen => seen["members/n0"] = Given.Primary("10.0.0.1", member.Url, ",\"pause\":true"));
         cluster.BeforeRead(seen => seen["members/n1"] = Given.Replica("10.0.0.2", member.Url, more: ",\"pause\":true"));
         cluster.BeforeRead(seen => seen["members/n2"] = Given.Replica("10.0.0.3", member.Url, more: ",\"pause\":true"));
-        var run = await new Call(cluster).RunAsync("pause", "batman", "--wait");
+        var result = await new Call(cluster).RunAsync("pause", "batman", "--wait");
         Assert.Equal(
             "'pause' request sent, waiting until it is recognized by all nodes\nSuccess: cluster management is paused\n",
-            run.Out
+            result.Out
         );
         Assert.Equal(4, cluster.Reads);
     }
@@ -96,24 +100,24 @@ public class Maintenance_mode
         cluster["config"] = """{"pause":true,"loop_wait":3}""";
         cluster["members/n1"] = Given.Replica("10.0.0.2", member.Url, more: ",\"pause\":true");
         cluster["members/n2"] = Given.Replica("10.0.0.3", member.Url, more: ",\"pause\":true");
-        var run = await new Call(cluster).RunAsync("resume", "batman", "--wait");
+        var result = await new Call(cluster).RunAsync("resume", "batman", "--wait");
         Assert.Equal(
             "'resume' request sent, waiting until it is recognized by all nodes\nn1, n2 members didn't recognized pause state after 3 seconds\n",
-            run.Out
+            result.Out
         );
-        Assert.Equal((0, 5), (run.Code, cluster.Reads));
+        Assert.Equal((0, 5), (result.Code, cluster.Reads));
     }
 
     [Fact]
     public async Task Needs_a_cluster()
     {
-        var run = await new Call().RunAsync("pause");
+        var result = await new Call().RunAsync("pause");
         Assert.Equal(
             (
                 1,
                 "Error: No cluster name was given and the configuration has no scope: name the cluster, or set scope.\n"
             ),
-            (run.Code, run.Error)
+            (result.Code, result.Error)
         );
     }
 }

@@ -1,3 +1,4 @@
+using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Commands;
 using HaAgent.Ctl.Tests.Doubles;
 
@@ -5,23 +6,24 @@ namespace HaAgent.Ctl.Tests;
 
 public class The_manual_page
 {
-    /// <summary>Set by <c>./build.sh man</c>: write it instead of comparing.</summary>
+    /// <summary><c>./build.sh man</c> sets this variable to make the test regenerate the file.</summary>
     private const string WriteIt = "HAAGENT_WRITE_MAN";
 
     [Fact]
     public async Task Is_what_the_program_prints()
     {
         var file = Path.Combine(FindRepository(), "packaging/man/haagentctl.1");
-        var run = await new Call { Program = "patronictl" }.RunAsync("man"); // the page's name is its file's
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        // The page always uses the name haagentctl, regardless of how the program was invoked.
+        var result = await new Call { Program = "patronictl" }.RunAsync("man");
+        Assert.Equal((0, ""), (result.Code, result.Error));
         if (Environment.GetEnvironmentVariable(WriteIt) == "1")
         {
-            await File.WriteAllTextAsync(file, run.Out, TestContext.Current.CancellationToken);
+            await File.WriteAllTextAsync(file, result.Out, TestContext.Current.CancellationToken);
         }
 
         Assert.True(
-            File.Exists(file) && await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken) == run.Out,
-            "packaging/man/haagentctl.1 is not current: ./build.sh man"
+            File.Exists(file) && await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken) == result.Out,
+            "packaging/man/haagentctl.1 is out of date: run ./build.sh man"
         );
     }
 
@@ -29,18 +31,19 @@ public class The_manual_page
     public async Task Has_every_verb_and_every_option()
     {
         var page = (await new Call().RunAsync("man")).Out;
-        Assert.All(CommandTable.All.Select(command => command.Spec), spec =>
-        {
-            var section = page[page.IndexOf($".SS \"{Escaped(spec.Name)} (", Ordinal)..];
-            section = section[..(section.IndexOf("\n.S", 1, Ordinal) is var end and > 0 ? end : section.Length)];
-            Assert.All(
-                spec.Options.Where(option => option.Names[0] != "--help").SelectMany(option => option.Names),
-                name => Assert.Contains(Escaped(name), section, Ordinal)
-            );
-        });
+        Assert.All(CommandTable.All, command => AssertDocumentsOptions(page, command.Spec));
         Assert.All(page.Split('\n').Where(line => line.StartsWith('.')), line =>
             Assert.Matches(@"^\.(\\""|[A-Z]{1,2}\b|in\b)", line)
         );
+    }
+
+    private static void AssertDocumentsOptions(string page, CommandSpec spec)
+    {
+        var rest = page[page.IndexOf($".SS \"{Escaped(spec.Name)} (", Ordinal)..];
+        var nextHeading = rest.IndexOf("\n.S", 1, Ordinal);
+        var section = nextHeading > 0 ? rest[..nextHeading] : rest;
+        var names = spec.Options.Where(option => option.Names[0] != "--help").SelectMany(option => option.Names);
+        Assert.All(names, name => Assert.Contains(Escaped(name), section, Ordinal));
     }
 
     private static string Escaped(string text) => text.Replace("-", "\\-", Ordinal);

@@ -13,7 +13,7 @@ public class MaskedConfigTests
     {
         var cluster = Given.Three();
         cluster["config"] = Stored;
-        var run = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-s", pair);
-        Assert.Equal((code, Stored), (run.Code, cluster["config"]));
+        var result = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-s", pair);
+        Assert.Equal((code, Stored), (result.Code, cluster["config"]));
     }
 }

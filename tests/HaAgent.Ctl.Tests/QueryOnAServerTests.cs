@@ -3,7 +3,7 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests;
 
-/// <summary>Against a real PostgreSQL.</summary>
+/// <summary>Runs the <c>query</c> command against a real PostgreSQL server.</summary>
 public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealServer>, IAsyncLifetime
 {
     private readonly Dictionary<string, string> _environment = new() { ["PGUSER"] = "postgres" };
@@ -16,17 +16,18 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
     public async Task Keeps_what_json_has_a_type_for_and_prints_the_rest_as_text()
     {
         const string Sql = """
-            select 1 as a, true as b, null as c, 1.50::numeric as d, 'ä' as e, date '2020-01-02' as f, '{"x": [1, 2.0]}'::jsonb as g,
-              2.5::float8 as h, 'NaN'::float8 as i, array[1, 2] as j, '\x00ff'::bytea as k, 9223372036854775807 as l
+            select 1 as a, true as b, null as c, 1.50::numeric as d, 'ä' as e, date '2020-01-02' as f,
+                '{"x": [1, 2.0]}'::jsonb as g, 2.5::float8 as h, 'NaN'::float8 as i, array[1, 2] as j,
+                '\x00ff'::bytea as k, 9223372036854775807 as l
             """;
-        var run = await RunAsync(Sql, "--format", "json");
+        var result = await RunAsync(Sql, "--format", "json");
         Assert.Equal(
             """
             Password: 
             [{"a": 1, "b": true, "c": null, "d": "1.50", "e": "\u00e4", "f": "2020-01-02", "g": {"x": [1, 2.0]}, "h": 2.5, "i": "NaN", "j": "{1,2}", "k": "\\x00ff", "l": 9223372036854775807}]
 
             """,
-            run.Out
+            result.Out
         );
     }
 
@@ -42,17 +43,17 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
     [InlineData("ERROR, SQLSTATE: 22012\n", "select 1; select 1/0")]
     public async Task Prints(string printed, string sql)
     {
-        var run = await RunAsync(sql);
-        Assert.Equal((0, ""), (run.Code, run.Error));
-        Assert.Equal(printed, run.Out["Password: \n".Length..].Replace("2023-09-13 17:30:15\t", "", Ordinal));
+        var result = await RunAsync(sql);
+        Assert.Equal((0, ""), (result.Code, result.Error));
+        Assert.Equal(printed, result.Out["Password: \n".Length..].Replace("2023-09-13 17:30:15\t", "", Ordinal));
     }
 
     [Theory]
     [InlineData("No connection to role 'replica' is available", "-r", "replica")]
     [InlineData(
-        "connection to server at \"127.0.0.1\", port @ failed: FATAL:  password authentication failed for user \"nobody\" ",
+        "connection to server at \"127.0.0.1\", port @ failed: FATAL:  password authentication failed for user \"unknown\" ",
         "-U",
-        "nobody"
+        "unknown"
     )]
     [InlineData(
         "connection to server at \"127.0.0.1\", port @ failed: FATAL:  database \"nowhere\" does not exist ",
@@ -61,18 +62,22 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
     )]
     public async Task Says_why_there_is_no_connection(string why, params string[] words)
     {
-        var run = await RunAsync("select 1", words);
+        var result = await RunAsync("select 1", words);
         var message = why.Replace("@", $"{server.Port}", Ordinal);
-        Assert.EndsWith($"\t{(why.StartsWith("No", Ordinal) ? "" : "ERROR, SQLSTATE: ")}{message}\n", run.Out, Ordinal);
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.EndsWith(
+            $"\t{(why.StartsWith("No", Ordinal) ? "" : "ERROR, SQLSTATE: ")}{message}\n",
+            result.Out,
+            Ordinal
+        );
+        Assert.Equal((0, ""), (result.Code, result.Error));
     }
 
     [Fact]
-    public async Task Says_that_nobody_listens()
+    public async Task ReportsRefusedConnection()
     {
         var sql = new NpgsqlServers(_ => null);
         var answer = await sql.QueryAsync(
-            new("127.0.0.1", 1, "u", "p", "d", null),
+            new SqlTarget("127.0.0.1", Port: 1, "u", "p", "d", InRecovery: null),
             "select 1",
             TestContext.Current.CancellationToken
         );
@@ -89,27 +94,27 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
         _environment["PGDATABASE"] = "template1";
         _environment["PGAPPNAME"] = "mine";
         _environment["PGSSLMODE"] = "disable";
-        var run = await RunAsync(
+        var result = await RunAsync(
             "select current_database(), current_setting('application_name'), current_user",
             "-U",
             "",
             "-d",
             ""
         );
-        Assert.EndsWith("\ntemplate1\tmine\tpostgres\n", run.Out, Ordinal);
+        Assert.EndsWith("\ntemplate1\tmine\tpostgres\n", result.Out, Ordinal);
     }
 
     [Fact]
     public async Task Refuses_an_sslmode_that_there_is_not()
     {
         _environment["PGSSLMODE"] = "on";
-        var run = await RunAsync("select 1");
+        var result = await RunAsync("select 1");
         Assert.Equal(
             (
                 1,
                 "Error: PGSSLMODE = 'on': it must be one of disable, allow, prefer, require, verify-ca, verify-full.\n"
             ),
-            (run.Code, run.Error)
+            (result.Code, result.Error)
         );
     }
 
@@ -120,7 +125,7 @@ public sealed class A_query_on_a_server(RealServer server) : IClassFixture<RealS
             ["leader"] = "n0",
             ["members/n0"] =
                 $$"""{"conn_url":"postgres://127.0.0.1:{{server.Port}}/postgres","state":"running","role":"primary"}""",
-            // By its record a replica, which the server itself knows better.
+            // The member key claims that n1 is a replica, but the server is a primary.
             ["members/n1"] =
                 $$"""{"conn_url":"postgres://127.0.0.1:{{server.Port}}/postgres","state":"running","role":"replica"}""",
         };

@@ -17,7 +17,7 @@ public class Query
     [Theory]
     [InlineData("id\tnote\n1\ta\n2\tNone\nTrue\tü\n")]
     [InlineData("id|note\n1|a\n2|None\nTrue|ü\n", "--delimiter", "|")]
-    [InlineData("id\tnote\n1\ta\n2\tNone\nTrue\tü\n", "--format", "whatever")] // not checked
+    [InlineData("id\tnote\n1\ta\n2\tNone\nTrue\tü\n", "--format", "whatever")] // an unknown format means tsv
     [InlineData(
         "+------+------+\n| id   | note |\n+------+------+\n| 1    | a    |\n| 2    | None |\n| True | ü    |\n+------+------+\n",
         "--format",
@@ -31,14 +31,14 @@ public class Query
     [InlineData("- id: 1\n  note: a\n- id: 2\n  note: null\n- id: true\n  note: ü\n\n", "--format=yaml")]
     public async Task Prints_rows(string printed, params string[] words)
     {
-        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(Answer) }.RunAsync([
+        var result = await new Call(Given.Three()) { Sql = new ScriptedSql(Answer) }.RunAsync([
             "query",
             "batman",
             "-c",
             "select",
             .. words,
         ]);
-        Assert.Equal((0, printed, ""), (run.Code, run.Out, run.Error));
+        Assert.Equal((0, printed, ""), (result.Code, result.Out, result.Error));
     }
 
     [Theory]
@@ -61,8 +61,8 @@ public class Query
     public async Task Prints_a_failure_and_ends_with_0(string printed, params string[] words)
     {
         var sql = new ScriptedSql(new SqlAnswer.Failed("42601"));
-        var run = await new Call(Given.Three()) { Sql = sql }.RunAsync(["query", "batman", "-c", "selec", .. words]);
-        Assert.Equal((0, printed, ""), (run.Code, run.Out, run.Error));
+        var result = await new Call(Given.Three()) { Sql = sql }.RunAsync(["query", "batman", "-c", "selec", .. words]);
+        Assert.Equal((0, printed, ""), (result.Code, result.Out, result.Error));
     }
 
     [Theory]
@@ -72,7 +72,7 @@ public class Query
     [InlineData("[]\n\n", "yaml")]
     public async Task Prints_nothing_for_a_statement_without_a_result(string printed, string format)
     {
-        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.Rows([], [])) }.RunAsync(
+        var result = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.Rows([], [])) }.RunAsync(
             "query",
             "batman",
             "-c",
@@ -80,7 +80,7 @@ public class Query
             "--format",
             format
         );
-        Assert.Equal((0, printed), (run.Code, run.Out));
+        Assert.Equal((0, printed), (result.Code, result.Out));
     }
 
     [Theory]
@@ -95,14 +95,17 @@ public class Query
     {
         var sql = new ScriptedSql(Answer);
         await new Call(Given.Three()) { Sql = sql }.RunAsync(["query", "batman", "-c", "select", .. words]);
-        Assert.Equal([(new SqlTarget(host, 5432, null, null, null, inRecovery), "select")], sql.Asked);
+        Assert.Equal(
+            [(new SqlTarget(host, 5432, User: null, Password: null, Database: null, inRecovery), "select")],
+            sql.Asked
+        );
     }
 
     [Fact]
     public async Task Takes_user_database_and_password()
     {
         var sql = new ScriptedSql(Answer);
-        var run = await new Call(Given.Three()) { Sql = sql, Input = "\nsecret\n" }.RunAsync(
+        var result = await new Call(Given.Three()) { Sql = sql, Input = "\nsecret\n" }.RunAsync(
             "query",
             "batman",
             "-c",
@@ -113,8 +116,11 @@ public class Query
             "db",
             "--password"
         );
-        Assert.Equal(new SqlTarget("10.0.0.1", 5432, "u", "secret", "db", null), Assert.Single(sql.Asked).Target);
-        Assert.StartsWith("Password: \nPassword: \nid\t", run.Out, Ordinal);
+        Assert.Equal(
+            new SqlTarget("10.0.0.1", 5432, "u", "secret", "db", InRecovery: null),
+            Assert.Single(sql.Asked).Target
+        );
+        Assert.StartsWith("Password: \nPassword: \nid\t", result.Out, Ordinal);
         Assert.DoesNotContain("secret", sql.Asked[0].Target.ToString(), Ordinal);
     }
 
@@ -136,19 +142,20 @@ public class Query
     [Theory]
     [InlineData("No connection to member n9 is available", "-m", "n9")]
     [InlineData("No connection to role 'standby-leader' is available", "-r", "standby-leader")]
-    [InlineData("No connection to role 'replica' is available", "-r", "replica")] // it is a primary
+    // the server reports the wrong role
+    [InlineData("No connection to role 'replica' is available", "-r", "replica")]
     [InlineData("No connection to role 'leader' is available", "nowhere")]
     public async Task Says_that_there_is_no_such_server(string message, params string[] words)
     {
         string[] cluster = words[0] == "nowhere" ? [] : ["batman"];
-        var run = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.OtherRole()) }.RunAsync([
+        var result = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.OtherRole()) }.RunAsync([
             "query",
             .. cluster,
             "-c",
             "select",
             .. words,
         ]);
-        Assert.Equal((0, $"2023-09-13 17:30:15\t{message}\n"), (run.Code, run.Out));
+        Assert.Equal((0, $"2023-09-13 17:30:15\t{message}\n"), (result.Code, result.Out));
     }
 
     [Theory]
@@ -158,8 +165,8 @@ public class Query
     [InlineData("Cannot read /nowhere.sql: Could not find file '/nowhere.sql'.", "-f", "/nowhere.sql")]
     public async Task Is_refused_in_one_sentence(string error, params string[] words)
     {
-        var run = await new Call(Given.Three()).RunAsync(["query", "batman", .. words]);
-        Assert.Equal((1, "", $"Error: {error}\n"), (run.Code, run.Out, run.Error));
+        var result = await new Call(Given.Three()).RunAsync(["query", "batman", .. words]);
+        Assert.Equal((1, "", $"Error: {error}\n"), (result.Code, result.Out, result.Error));
     }
 
     [Theory]
@@ -177,10 +184,10 @@ public class Query
                 call.Interrupts.Interrupt();
             }
         };
-        var run = await call.RunAsync(["query", "batman", "-c", "select", .. words]);
-        Assert.Equal((1, "Aborted!\n"), (run.Code, run.Error));
-        Assert.Matches("^id\t.*\n1\t(.|\n)*SQLSTATE: 57P01\nid\t", run.Out);
-        Assert.DoesNotContain('\u001b', run.Out); // the screen is not cleared
+        var result = await call.RunAsync(["query", "batman", "-c", "select", .. words]);
+        Assert.Equal((1, "Aborted!\n"), (result.Code, result.Error));
+        Assert.Matches("^id\t.*\n1\t(.|\n)*SQLSTATE: 57P01\nid\t", result.Out);
+        Assert.DoesNotContain('\u001b', result.Out); // the screen is not cleared
         Assert.Equal((3, 1), (sql.Asked.Count, cluster.Reads));
     }
 }

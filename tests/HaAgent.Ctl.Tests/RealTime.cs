@@ -1,5 +1,8 @@
 namespace HaAgent.Ctl.Tests;
 
-/// <summary>The command gives a connection 5 s of real time. The first one, whose code is still to be compiled, can need more while all other tests begin beside it.</summary>
+/// <summary>
+/// Tests in this collection do not run in parallel with others. The connect timeout is 5 s of real time, and the first
+/// connection can exceed it if its code is JIT-compiled while all other tests are starting.
+/// </summary>
 [CollectionDefinition(nameof(RealTime), DisableParallelization = true)]
 public sealed class RealTime;

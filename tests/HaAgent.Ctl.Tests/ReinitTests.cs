@@ -10,14 +10,14 @@ public class Reinit
     public async Task Asks_which_member_is_meant()
     {
         await using var member = new RestMember((200, "reinitialize started"));
-        var run = await new Call(Given.Three(member.Url)) { Input = "n2\ny\n" }.RunAsync("reinit", "batman");
+        var result = await new Call(Given.Three(member.Url)) { Input = "n2\ny\n" }.RunAsync("reinit", "batman");
         Assert.EndsWith(
             "+\nWhich member do you want to reinitialize [n1, n2]? []: Are you sure you want to reinitialize members n2? [y/N]: "
                 + "Success: reinitialize for member n2\n",
-            run.Out,
+            result.Out,
             Ordinal
         );
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
         Assert.Equal(["""POST /reinitialize {"force":false,"from_leader":false}"""], member.Asked);
     }
 
@@ -29,8 +29,8 @@ public class Reinit
     public async Task Ends_where_an_answer_does_not_fit(string input, string error)
     {
         await using var member = new RestMember();
-        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync("reinit", "batman");
-        Assert.Equal((1, $"Error: {error}\n"), (run.Code, run.Error));
+        var result = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync("reinit", "batman");
+        Assert.Equal((1, $"Error: {error}\n"), (result.Code, result.Error));
         Assert.Empty(member.Asked);
     }
 
@@ -40,17 +40,17 @@ public class Reinit
     [InlineData("nowhere cluster doesn't have any members", "nowhere")]
     public async Task Is_refused_in_one_sentence(string error, params string[] words)
     {
-        var run = await new Call(Given.Three()).RunAsync(["reinit", "--force", .. words]);
-        Assert.Equal((1, $"Error: {error}\n"), (run.Code, run.Error));
+        var result = await new Call(Given.Three()).RunAsync(["reinit", "--force", .. words]);
+        Assert.Equal((1, $"Error: {error}\n"), (result.Code, result.Error));
     }
 
     [Fact]
     public async Task Throws_nothing_away_by_force_when_no_member_is_named()
     {
         await using var member = new RestMember();
-        var run = await new Call(Given.Three(member.Url)).RunAsync("reinit", "batman", "--force");
-        Assert.Equal((0, ""), (run.Code, run.Error));
-        Assert.EndsWith("+\n", run.Out, Ordinal);
+        var result = await new Call(Given.Three(member.Url)).RunAsync("reinit", "batman", "--force");
+        Assert.Equal((0, ""), (result.Code, result.Error));
+        Assert.EndsWith("+\n", result.Out, Ordinal);
         Assert.Empty(member.Asked);
     }
 
@@ -72,13 +72,13 @@ public class Reinit
     public async Task Tells_of_a_refusal_and_ends_with_0(int code, string body)
     {
         await using var member = new RestMember((code, body));
-        var run = await new Call(Given.Three(member.Url)) { Input = "y\n" }.RunAsync("reinit", "batman", "n1");
+        var result = await new Call(Given.Three(member.Url)) { Input = "y\n" }.RunAsync("reinit", "batman", "n1");
         Assert.EndsWith(
             $"? [y/N]: Failed: reinitialize for member n1, status code={code}, ({body})\n",
-            run.Out,
+            result.Out,
             Ordinal
         );
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
     }
 
     [Theory]
@@ -87,7 +87,7 @@ public class Reinit
     public async Task Asks_before_it_cancels_what_is_in_progress(string input, int requests)
     {
         await using var member = new RestMember((503, Busy), (200, "reinitialize started"));
-        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync(
+        var result = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync(
             "reinit",
             "batman",
             "n1",
@@ -95,7 +95,7 @@ public class Reinit
         );
         Assert.Contains(
             $"Failed: reinitialize for member n1, status code=503, ({Busy})\nDo you want to cancel it and reinitialize anyway? [y/N]: ",
-            run.Out,
+            result.Out,
             Ordinal
         );
         string[] both =
@@ -104,15 +104,15 @@ public class Reinit
             """POST /reinitialize {"force":true,"from_leader":true}""",
         ];
         Assert.Equal(both[..requests], member.Asked);
-        Assert.Equal(0, run.Code);
+        Assert.Equal(0, result.Code);
     }
 
     [Fact]
     public async Task Does_not_ask_twice_when_force_does_not_help()
     {
         await using var member = new RestMember((503, Busy), (503, Busy));
-        var run = await new Call(Given.Three(member.Url)) { Input = "y\ny\ny\n" }.RunAsync("reinit", "batman", "n1");
-        Assert.Equal((0, 2), (run.Code, member.Asked.Count));
+        var result = await new Call(Given.Three(member.Url)) { Input = "y\ny\ny\n" }.RunAsync("reinit", "batman", "n1");
+        Assert.Equal((0, 2), (result.Code, member.Asked.Count));
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public class Reinit
         var cluster = Given.Three();
         cluster["members/n1"] = Given.Replica("10.0.0.2", one.Url);
         cluster["members/n2"] = Given.Replica("10.0.0.3", two.Url);
-        var run = await new Call(cluster).RunAsync("reinit", "batman", "n1", "n2", "--force", "--wait");
+        var result = await new Call(cluster).RunAsync("reinit", "batman", "n1", "n2", "--force", "--wait");
         Assert.EndsWith(
             """
             Success: reinitialize for member n2
@@ -143,28 +143,28 @@ public class Reinit
             Reinitialize is completed on: n1
 
             """,
-            run.Out,
+            result.Out,
             Ordinal
         );
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
     }
 
     [Fact]
     public async Task Waits_for_nobody_who_has_refused()
     {
         await using var member = new RestMember((503, "I am the leader, can not reinitialize"));
-        var run = await new Call(Given.Three(member.Url)).RunAsync("reinit", "batman", "n1", "--force", "--wait");
-        Assert.DoesNotContain("Waiting", run.Out, Ordinal);
+        var result = await new Call(Given.Three(member.Url)).RunAsync("reinit", "batman", "n1", "--force", "--wait");
+        Assert.DoesNotContain("Waiting", result.Out, Ordinal);
         Assert.Single(member.Asked);
     }
 
     [Fact]
     public async Task Says_which_members_could_not_be_reached()
     {
-        var run = await new Call(Given.Three(RestMember.Nobody)).RunAsync("reinit", "batman", "n1", "--force");
+        var result = await new Call(Given.Three(RestMember.Nobody)).RunAsync("reinit", "batman", "n1", "--force");
         Assert.Equal(
-            (1, "Error: Could not reach n1: check that the agents run, and the ctl settings.\n"),
-            (run.Code, run.Error)
+            (1, "Error: Could not reach n1: check that the agents are running, and check the ctl settings.\n"),
+            (result.Code, result.Error)
         );
     }
 }

@@ -16,10 +16,10 @@ public class Remove
     public async Task Deletes_everything_after_three_questions()
     {
         var cluster = Given.Three();
-        var run = await new Call(cluster) { Input = "batman\nYes I am aware\nn0\n" }.RunAsync("remove", "batman");
-        Assert.StartsWith("+ Cluster: batman (7710413840860529352) ", run.Out, Ordinal);
-        Assert.EndsWith($"+\n{Name}{Awareness}{Leader}", run.Out, Ordinal);
-        Assert.Equal((0, "", true), (run.Code, run.Error, cluster.IsEmpty));
+        var result = await new Call(cluster) { Input = "batman\nYes I am aware\nn0\n" }.RunAsync("remove", "batman");
+        Assert.StartsWith("+ Cluster: batman (7710413840860529352) ", result.Out, Ordinal);
+        Assert.EndsWith($"+\n{Name}{Awareness}{Leader}", result.Out, Ordinal);
+        Assert.Equal((0, "", true), (result.Code, result.Error, cluster.IsEmpty));
     }
 
     [Fact]
@@ -27,20 +27,20 @@ public class Remove
     {
         var cluster = Given.Three();
         cluster["leader"] = null;
-        var run = await new Call(cluster) { Input = "batman\nYes I am aware\n" }.RunAsync(
+        var result = await new Call(cluster) { Input = "batman\nYes I am aware\n" }.RunAsync(
             "remove",
             "batman",
             "-f",
             "json"
         );
-        Assert.StartsWith("""[{"Cluster": "batman", "Member": "n0", """, run.Out, Ordinal);
-        Assert.EndsWith($"]\n{Name}{Awareness}", run.Out, Ordinal);
-        Assert.Equal((0, true), (run.Code, cluster.IsEmpty));
+        Assert.StartsWith("""[{"Cluster": "batman", "Member": "n0", """, result.Out, Ordinal);
+        Assert.EndsWith($"]\n{Name}{Awareness}", result.Out, Ordinal);
+        Assert.Equal((0, true), (result.Code, cluster.IsEmpty));
     }
 
     [Theory]
     [InlineData("robin\n", "Error: Cluster names specified do not match\n")]
-    [InlineData("\n", "Aborted!\n")] // asked again
+    [InlineData("\n", "Aborted!\n")] // empty input repeats the prompt
     [InlineData("batman\nyes i am aware\n", "Error: You did not exactly type \"Yes I am aware\"\n")]
     [InlineData("batman\nYes I am aware\nn1\n", "Error: You did not specify the current leader of the cluster\n")]
     [InlineData("batman\nYes I am aware\n", "Aborted!\n")]
@@ -48,8 +48,8 @@ public class Remove
     public async Task Ends_where_an_answer_does_not_fit(string input, string error)
     {
         var cluster = Given.Three();
-        var run = await new Call(cluster) { Input = input }.RunAsync("remove", "batman");
-        Assert.Equal((1, error, false), (run.Code, run.Error, cluster.IsEmpty));
+        var result = await new Call(cluster) { Input = input }.RunAsync("remove", "batman");
+        Assert.Equal((1, error, false), (result.Code, result.Error, cluster.IsEmpty));
     }
 
     [Fact]
@@ -57,10 +57,10 @@ public class Remove
     {
         var cluster = Given.Three();
         cluster.DeletionAnswer = WriteOutcome.Unknown;
-        var run = await new Call(cluster) { Input = "batman\nYes I am aware\nn0\n" }.RunAsync("remove", "batman");
+        var result = await new Call(cluster) { Input = "batman\nYes I am aware\nn0\n" }.RunAsync("remove", "batman");
         Assert.Equal(
-            (1, "Error: The store did not confirm that batman is removed: see the list command, then try again.\n"),
-            (run.Code, run.Error)
+            (1, "Error: The DCS did not confirm that batman was removed: see the list command, then try again.\n"),
+            (result.Code, result.Error)
         );
     }
 }

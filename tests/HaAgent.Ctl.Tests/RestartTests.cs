@@ -13,14 +13,14 @@ public class Restart
     public async Task Asks_for_everything_and_then_each_member_in_turn()
     {
         await using var member = new RestMember((200, "restarted successfully"), (200, ""), (200, ""));
-        var run = await new Call(Given.Three(member.Url)) { Input = "\ny\n\n" }.RunAsync("restart", "batman");
-        Assert.StartsWith("+ Cluster: batman (7710413840860529352) ", run.Out, Ordinal);
+        var result = await new Call(Given.Three(member.Url)) { Input = "\ny\n\n" }.RunAsync("restart", "batman");
+        Assert.StartsWith("+ Cluster: batman (7710413840860529352) ", result.Out, Ordinal);
         Assert.EndsWith(
             $"+\n{Questions}Success: restart on member n0\nSuccess: restart on member n1\nSuccess: restart on member n2\n",
-            run.Out,
+            result.Out,
             Ordinal
         );
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        Assert.Equal((0, ""), (result.Code, result.Error));
         Assert.Equal(["POST /restart {}", "POST /restart {}", "POST /restart {}"], member.Asked);
     }
 
@@ -56,9 +56,9 @@ public class Restart
     public async Task Tells_what_the_member_said_and_ends_with_0(int code, string body, string reported)
     {
         await using var member = new RestMember((code, body));
-        var run = await new Call(Given.Three(member.Url)).RunAsync("restart", "batman", "n1", "--force");
-        Assert.EndsWith("+\n" + reported, run.Out, Ordinal);
-        Assert.Equal((0, ""), (run.Code, run.Error));
+        var result = await new Call(Given.Three(member.Url)).RunAsync("restart", "batman", "n1", "--force");
+        Assert.EndsWith("+\n" + reported, result.Out, Ordinal);
+        Assert.Equal((0, ""), (result.Code, result.Error));
     }
 
     [Theory]
@@ -67,7 +67,8 @@ public class Restart
     [InlineData("""{"postgres_version":"16.5"}""", "--pg-version", "16.5")]
     [InlineData("""{"postgres_version":"9.6.24"}""", "--pg-version=9.6.24")]
     [InlineData("{}", "--scheduled", "now")]
-    [InlineData("""{"schedule":"2099-01-01T10:00:00-03:00"}""", "--scheduled", "2099-01-01T10:00")] // local
+    // local time zone
+    [InlineData("""{"schedule":"2099-01-01T10:00:00-03:00"}""", "--scheduled", "2099-01-01T10:00")]
     [InlineData(
         """{"restart_pending":true,"postgres_version":"16.5","schedule":"2099-01-01T10:00:00+00:00","timeout":"30"}""",
         "--timeout",
@@ -89,14 +90,14 @@ public class Restart
     [InlineData("y\n", "Are you sure you want to schedule restart of members n1 at 2099-01-01 10:00:00+00:00? [y/N]: ")]
     [InlineData(
         "y\n",
-        "The nodes needing a restart will be identified at the scheduled time, and might be different from the ones showing pending "
-            + "restart right now. Is this fine? [y/N]: ",
+        "The nodes needing a restart will be identified at the scheduled time, "
+            + "and might be different from the ones showing pending restart right now. Is this fine? [y/N]: ",
         "--pending"
     )]
     public async Task Confirms_a_schedule_in_other_words(string input, string question, params string[] words)
     {
         await using var member = new RestMember((202, ""));
-        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync([
+        var result = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync([
             "restart",
             "batman",
             "n1",
@@ -106,7 +107,7 @@ public class Restart
             "16.5",
             .. words,
         ]);
-        Assert.EndsWith($"+\n{question}Success: restart scheduled on member n1\n", run.Out, Ordinal);
+        Assert.EndsWith($"+\n{question}Success: restart scheduled on member n1\n", result.Out, Ordinal);
     }
 
     [Theory]
@@ -121,8 +122,8 @@ public class Restart
     public async Task Ends_where_an_answer_does_not_fit(string input, string error)
     {
         await using var member = new RestMember();
-        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync("restart", "batman");
-        Assert.Equal((1, $"Error: {error}\n"), (run.Code, run.Error));
+        var result = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync("restart", "batman");
+        Assert.Equal((1, $"Error: {error}\n"), (result.Code, result.Error));
         Assert.Empty(member.Asked);
     }
 
@@ -133,9 +134,9 @@ public class Restart
     public async Task Is_aborted_by_the_end_of_the_input(string input)
     {
         await using var member = new RestMember();
-        var run = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync("restart", "batman");
-        Assert.Equal((1, "Aborted!\n"), (run.Code, run.Error));
-        Assert.EndsWith("]: ", run.Out, Ordinal);
+        var result = await new Call(Given.Three(member.Url)) { Input = input }.RunAsync("restart", "batman");
+        Assert.Equal((1, "Aborted!\n"), (result.Code, result.Error));
+        Assert.EndsWith("]: ", result.Out, Ordinal);
         Assert.Empty(member.Asked);
     }
 
@@ -148,8 +149,8 @@ public class Restart
     [InlineData("16.", "Invalid PostgreSQL version: 16.")]
     public async Task Refuses_what_is_no_version(string version, string error)
     {
-        var run = await new Call(Given.Three()).RunAsync("restart", "batman", "--force", "--pg-version", version);
-        Assert.Equal((1, $"Error: {error}\n"), (run.Code, run.Error));
+        var result = await new Call(Given.Three()).RunAsync("restart", "batman", "--force", "--pg-version", version);
+        Assert.Equal((1, $"Error: {error}\n"), (result.Code, result.Error));
     }
 
     [Theory]
@@ -165,15 +166,18 @@ public class Restart
     {
         var cluster = Given.Three();
         cluster["config"] = """{"pause":true}""";
-        var run = await new Call(cluster).RunAsync(["restart", "batman", "--force", .. words]);
-        Assert.Equal((1, $"Error: {error}\n"), (run.Code, run.Error));
+        var result = await new Call(cluster).RunAsync(["restart", "batman", "--force", .. words]);
+        Assert.Equal((1, $"Error: {error}\n"), (result.Code, result.Error));
     }
 
     [Fact]
     public async Task Needs_members()
     {
-        var run = await new Call().RunAsync("restart", "nowhere", "--force");
-        Assert.Equal((1, "", "Error: nowhere cluster doesn't have any members\n"), (run.Code, run.Out, run.Error));
+        var result = await new Call().RunAsync("restart", "nowhere", "--force");
+        Assert.Equal(
+            (1, "", "Error: nowhere cluster doesn't have any members\n"),
+            (result.Code, result.Out, result.Error)
+        );
     }
 
     [Fact]
@@ -183,8 +187,8 @@ public class Restart
         await using var other = new RestMember();
         var cluster = Given.Three(other.Url);
         cluster["members/n1"] = Given.Replica("10.0.0.2", pending.Url, more: ",\"pending_restart\":true");
-        var run = await new Call(cluster) { Input = "now\ny\n\n" }.RunAsync("restart", "batman", "--pending");
-        Assert.Contains("Are you sure you want to restart members n1? [y/N]: ", run.Out, Ordinal);
+        var result = await new Call(cluster) { Input = "now\ny\n\n" }.RunAsync("restart", "batman", "--pending");
+        Assert.Contains("Are you sure you want to restart members n1? [y/N]: ", result.Out, Ordinal);
         Assert.Equal(["""POST /restart {"restart_pending":true}"""], pending.Asked);
         Assert.Empty(other.Asked);
     }
@@ -192,17 +196,21 @@ public class Restart
     [Fact]
     public async Task Of_what_is_pending_does_nothing_where_nothing_is()
     {
-        var run = await new Call(Given.Three()).RunAsync("restart", "batman", "--pending", "--scheduled", "now");
-        Assert.Equal(0, run.Code);
-        Assert.EndsWith("+\n", run.Out, Ordinal);
-        Assert.EndsWith(" - WARNING - None of these members waits for a restart: nothing to do\n", run.Error, Ordinal);
+        var result = await new Call(Given.Three()).RunAsync("restart", "batman", "--pending", "--scheduled", "now");
+        Assert.Equal(0, result.Code);
+        Assert.EndsWith("+\n", result.Out, Ordinal);
+        Assert.EndsWith(
+            " - WARNING - None of the selected members has a pending restart: nothing to do\n",
+            result.Error,
+            Ordinal
+        );
     }
 
     [Fact]
     public async Task Of_any_member_is_of_one()
     {
         await using var member = new RestMember((200, ""), (200, ""));
-        var run = await new Call(Given.Three(member.Url)).RunAsync(
+        var result = await new Call(Given.Three(member.Url)).RunAsync(
             "restart",
             "batman",
             "--any",
@@ -211,7 +219,7 @@ public class Restart
             "replica"
         );
         Assert.Single(member.Asked);
-        Assert.Matches("Success: restart on member n[12]\n$", run.Out);
+        Assert.Matches("Success: restart on member n[12]\n$", result.Out);
     }
 
     [Theory]
@@ -226,7 +234,7 @@ public class Restart
             member.Url,
             more: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}"""
         );
-        var run = await new Call(cluster) { Input = "y\n" }.RunAsync(
+        var result = await new Call(cluster) { Input = "y\n" }.RunAsync(
             "restart",
             "batman",
             "n1",
@@ -235,8 +243,8 @@ public class Restart
             word
         );
         Assert.Equal(asked, member.Asked);
-        Assert.EndsWith("Success: restart scheduled on member n1\n", run.Out, Ordinal);
-        Assert.DoesNotContain("flush", run.Out, Ordinal);
+        Assert.EndsWith("Success: restart scheduled on member n1\n", result.Out, Ordinal);
+        Assert.DoesNotContain("flush", result.Out, Ordinal);
     }
 
     [Fact]
@@ -249,7 +257,7 @@ public class Restart
             member.Url,
             more: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}"""
         );
-        var run = await new Call(cluster).RunAsync(
+        var result = await new Call(cluster).RunAsync(
             "restart",
             "batman",
             "n1",
@@ -259,7 +267,7 @@ public class Restart
         );
         Assert.EndsWith(
             "Failed: flush scheduled restart for member n1, status code=404, (no restarts are scheduled)\nSuccess: restart scheduled on member n1\n",
-            run.Out,
+            result.Out,
             Ordinal
         );
     }
@@ -270,12 +278,12 @@ public class Restart
         await using var member = new RestMember((200, ""));
         var cluster = Given.Three(member.Url);
         cluster["members/n0"] = Given.Primary("10.0.0.1", RestMember.Nobody);
-        var run = await new Call(cluster).RunAsync("restart", "batman", "n0", "n1", "--force");
-        Assert.Contains("Failed: restart for member n0, ", run.Out, Ordinal);
-        Assert.EndsWith("Success: restart on member n1\n", run.Out, Ordinal);
+        var result = await new Call(cluster).RunAsync("restart", "batman", "n0", "n1", "--force");
+        Assert.Contains("Failed: restart for member n0, ", result.Out, Ordinal);
+        Assert.EndsWith("Success: restart on member n1\n", result.Out, Ordinal);
         Assert.Equal(
-            (1, "Error: Could not reach n0: check that the agents run, and the ctl settings.\n"),
-            (run.Code, run.Error)
+            (1, "Error: Could not reach n0: check that the agents are running, and check the ctl settings.\n"),
+            (result.Code, result.Error)
         );
     }
 }

@@ -5,13 +5,16 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Ctl.Tests;
 
-/// <summary>The program as a process: an operator types <c>list</c> all day, and it should not cost what only <c>query</c> needs.</summary>
+/// <summary>
+/// Starts <c>haagentctl</c> as a process and checks which assemblies it loads. Frequent commands such as <c>list</c>
+/// must not pay for loading the PostgreSQL driver.
+/// </summary>
 public sealed class The_program : IAsyncLifetime
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(60);
 
     private readonly TempFolder _folder = TempFolder.Create("ctl");
-    private EtcdServers _etcd = null!; // made before the first test
+    private EtcdServers _etcd = null!; // set by InitializeAsync
 
     public async ValueTask InitializeAsync()
     {
@@ -35,7 +38,7 @@ public sealed class The_program : IAsyncLifetime
     public async Task Loads_neither_the_database_driver_nor_a_web_server_to_list()
     {
         var loaded = await LoadedByAsync("Cluster: batman", "list", "batman", "-w", "3600");
-        Assert.Contains("HaAgent.Dcs.dll", loaded, Ordinal); // or the look at the process would prove nothing
+        Assert.Contains("HaAgent.Dcs.dll", loaded, Ordinal); // proves that assemblies appear in the maps
         Assert.DoesNotContain("Npgsql", loaded, Ordinal);
         Assert.DoesNotContain("AspNetCore", loaded, Ordinal);
     }
@@ -48,7 +51,9 @@ public sealed class The_program : IAsyncLifetime
             Ordinal
         );
 
-    /// <summary>The files that the process has mapped once it has printed.</summary>
+    /// <summary>
+    /// Starts the command, waits for the given output and returns the contents of <c>/proc/PID/maps</c>.
+    /// </summary>
     private async Task<string> LoadedByAsync(string printed, params string[] words)
     {
         var log = _folder.File(words[0]);
@@ -61,7 +66,7 @@ public sealed class The_program : IAsyncLifetime
         );
         await Eventually.HoldsAsync($"haagentctl has printed '{printed}'", Soon, () =>
             process.HasExited
-                ? throw new InvalidOperationException($"haagentctl has ended: {process.LastOutput()}")
+                ? throw new InvalidOperationException($"haagentctl has exited: {process.LastOutput()}")
                 : File.Exists(log) && File.ReadAllText(log).Contains(printed, Ordinal)
         );
         return await File.ReadAllTextAsync($"/proc/{process.Pid}/maps", TestContext.Current.CancellationToken);

@@ -17,7 +17,14 @@ public sealed class A_member_with_tls : IDisposable
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=authority", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(
+                certificateAuthority: true,
+                hasPathLengthConstraint: false,
+                pathLengthConstraint: 0,
+                critical: true
+            )
+        );
         _authority = request.CreateSelfSigned(Past, Future);
         _authorityFile = _folder.Write("ca.pem", _authority.ExportCertificatePem());
     }
@@ -29,20 +36,20 @@ public sealed class A_member_with_tls : IDisposable
     public async Task Is_trusted_by_the_configured_authority()
     {
         await using var member = new RestMember(Server("127.0.0.1"), (200, "{}"));
-        var run = await PauseAsync(
+        var result = await PauseAsync(
             member,
             new JsonObject { ["restapi"] = new JsonObject { ["cafile"] = _authorityFile } }
         );
-        Assert.Equal((0, "Success: cluster management is paused\n"), (run.Code, run.Out));
+        Assert.Equal((0, "Success: cluster management is paused\n"), (result.Code, result.Out));
     }
 
     [Fact]
     public async Task Is_not_trusted_without_an_authority()
     {
         await using var member = new RestMember(Server("127.0.0.1"), (200, "{}"));
-        var run = await PauseAsync(member, []);
-        Assert.Equal(1, run.Code);
-        Assert.EndsWith("Error: Can not find accessible cluster member\n", run.Error, Ordinal);
+        var result = await PauseAsync(member, []);
+        Assert.Equal(1, result.Code);
+        Assert.EndsWith("Error: Can not find accessible cluster member\n", result.Error, Ordinal);
         Assert.Empty(member.Asked);
     }
 
@@ -50,8 +57,8 @@ public sealed class A_member_with_tls : IDisposable
     public async Task Is_not_trusted_under_another_name()
     {
         await using var member = new RestMember(Server("10.9.9.9"), (200, "{}"));
-        var run = await PauseAsync(member, Ctl(("cacert", _authorityFile)));
-        Assert.Equal(1, run.Code);
+        var result = await PauseAsync(member, Ctl(("cacert", _authorityFile)));
+        Assert.Equal(1, result.Code);
         Assert.Empty(member.Asked);
     }
 
@@ -61,10 +68,10 @@ public sealed class A_member_with_tls : IDisposable
     public async Task Is_not_verified_at_all_when_insecure(bool bySetting)
     {
         await using var member = new RestMember(Server("10.9.9.9"), (200, "{}"));
-        var run = bySetting
+        var result = bySetting
             ? await PauseAsync(member, new JsonObject { ["ctl"] = new JsonObject { ["insecure"] = true } })
             : await PauseAsync(member, [], "-k");
-        Assert.Equal(0, run.Code);
+        Assert.Equal(0, result.Code);
     }
 
     [Fact]
@@ -82,12 +89,12 @@ public sealed class A_member_with_tls : IDisposable
                 )
         );
         await using var member = new RestMember(Server("10.9.9.9"), (200, "{}"));
-        var run = await PauseAsync(
+        var result = await PauseAsync(
             member,
             Ctl(("certfile", file), ("keyfile", key), ("keyfile_password", "secret"), ("cacert", _authorityFile)),
             "-k"
         );
-        Assert.Equal((0, "CN=operator"), (run.Code, member.ClientCertificates[^1]));
+        Assert.Equal((0, "CN=operator"), (result.Code, member.ClientCertificates[^1]));
 
         await using var stranger = new RestMember(Server("127.0.0.1"), (200, "{}"));
         var untrusted = await PauseAsync(
@@ -103,9 +110,9 @@ public sealed class A_member_with_tls : IDisposable
     public async Task Is_not_asked_with_a_certificate_that_cannot_be_read()
     {
         await using var member = new RestMember(Server("127.0.0.1"), (200, "{}"));
-        var run = await PauseAsync(member, Ctl(("certfile", "/nowhere.pem")));
-        Assert.StartsWith("Error: ctl.certfile = '/nowhere.pem': the file cannot be read: ", run.Error, Ordinal);
-        Assert.Equal(1, run.Code);
+        var result = await PauseAsync(member, Ctl(("certfile", "/nowhere.pem")));
+        Assert.StartsWith("Error: ctl.certfile = '/nowhere.pem': the file cannot be read: ", result.Error, Ordinal);
+        Assert.Equal(1, result.Code);
     }
 
     public void Dispose()
@@ -122,7 +129,7 @@ public sealed class A_member_with_tls : IDisposable
             section[name] = value;
         }
 
-        return new() { ["ctl"] = section };
+        return new JsonObject { ["ctl"] = section };
     }
 
     private static Task<Outcome> PauseAsync(RestMember member, JsonObject configuration, params string[] globals)

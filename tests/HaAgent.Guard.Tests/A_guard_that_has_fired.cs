@@ -10,16 +10,17 @@ public sealed class A_guard_that_has_fired : GuardOnAThread
         _fake.StartStubborn();
         _word.TryArm(1, margin: 4, leaseId: 1);
         Begin();
-        await WaitUntil("it is said that the first is gone", () => Says("gone after") == 1);
-        await WaitUntil("nobody is left but the agent's stand-in", () => _fake.Alive == 1); // .NET learns of the end of a child a little later
+        await WaitUntil("the exit of the first server is logged", () => Says("gone after") == 1);
+        // .NET notices the exit of a child process with a short delay.
+        await WaitUntil("only the fake agent is left", () => _fake.Alive == 1);
         var second = _fake.Start();
         Assert.True(second.WaitForExit(Soon));
-        await WaitUntil("it is said of the second", () => Says("ran though the guard had fired before") == 1);
+        await WaitUntil("the second server is logged", () => Says("was running after the guard had fired") == 1);
         Assert.Equal(1, Says("the lease was not renewed in time"));
         _word.Reset();
         var third = _fake.Start();
         var looked = _word.GuardLookedAt;
-        await WaitUntil("it has looked twice", () => _word.GuardLookedAt > looked + (Second / 4));
+        await WaitUntil("the guard has checked twice", () => _word.GuardLookedAt > looked + (Second / 4));
         Assert.False(third.HasExited);
     }
 
@@ -31,18 +32,18 @@ public sealed class A_guard_that_has_fired : GuardOnAThread
         _word.TryArm(1, margin: 4, leaseId: 1);
         _agent.Kill();
         Begin();
-        await WaitUntil("two rounds are over", () =>
-            !_triedAt.IsEmpty && _triedAt.Last() > _triedAt.First() + (2 * Second) && Says("cannot be ended yet") > 0
+        await WaitUntil("two attempts have finished", () =>
+            !_triedAt.IsEmpty && _triedAt.Last() > _triedAt.First() + (2 * Second) && Says("has not exited yet") > 0
         );
         var tries = _triedAt.ToArray();
-        Assert.InRange(tries.Count(at => at < tries[0] + Second), 1, 20); // one round
+        Assert.InRange(tries.Count(at => at < tries[0] + Second), 1, 20); // the signals of one attempt
         Assert.Equal(WordState.Fired, _word.State);
         Assert.True(_thread!.IsAlive);
-        Assert.Equal((1, 0), (Says("cannot be ended yet"), Says("gone after")));
+        Assert.Equal((1, 0), (Says("has not exited yet"), Says("gone after")));
         _diskHangs = false;
         Assert.True(server.WaitForExit(Soon));
         Ended();
-        Assert.Equal((1, 1), (Says("cannot be ended yet"), Says("gone after")));
+        Assert.Equal((1, 1), (Says("has not exited yet"), Says("gone after")));
     }
 
     [Fact]
@@ -54,8 +55,8 @@ public sealed class A_guard_that_has_fired : GuardOnAThread
         Begin();
         Assert.True(server.WaitForExit(Soon));
         Ended();
-        _fake.Start(); // by hand
-        using var next = DeadlineWord.Open(_run.Path, _fake.DataDirectory); // an agent, days later
+        _fake.Start(); // an operator starts a server by hand
+        using var next = DeadlineWord.Open(_run.Path, _fake.DataDirectory); // an agent starts later
         Assert.Equal((WordState.Disarmed, null), (next.State, next.Predecessor));
     }
 
@@ -67,11 +68,13 @@ public sealed class A_guard_that_has_fired : GuardOnAThread
         Begin();
         Assert.True(server.WaitForExit(Soon));
         var looked = _word.GuardLookedAt;
-        await WaitUntil("it has looked for more than a second", () => _word.GuardLookedAt > looked + (2 * Second));
+        await WaitUntil("the guard has run for two more seconds", () => _word.GuardLookedAt > looked + (2 * Second));
         Assert.Equal(WordState.Fired, _word.State);
     }
 
-    /// <summary>A file on a disk that hangs would hold it up, while somebody starts a server.</summary>
+    /// <summary>
+    /// A write to a log file on a hung disk would block the guard while a new server may be starting.
+    /// </summary>
     [Fact]
     public async Task Tries_again_to_say_what_nobody_read_only_when_the_firing_is_over()
     {
@@ -85,22 +88,23 @@ public sealed class A_guard_that_has_fired : GuardOnAThread
         Begin(reader.ClientSafePipeHandle);
         Assert.True(server.WaitForExit(Soon));
         var ended = Now;
-        await WaitUntil("it has given up to say it", () => _word.GuardLookedAt > ended + (3 * Second)); // a round, and its patience
+        // Allow for one termination attempt plus the write timeout.
+        await WaitUntil("the write has timed out", () => _word.GuardLookedAt > ended + (3 * Second));
         reader.ReadExactly(new byte[PipeRoom]);
         var read = Now;
-        await WaitUntil("it has looked twice", () => _word.GuardLookedAt > read + (Second / 4));
+        await WaitUntil("the guard has checked twice", () => _word.GuardLookedAt > read + (Second / 4));
         Assert.False(isSaid());
         _word.Reset();
-        await WaitUntil("it says it", isSaid);
+        await WaitUntil("the message is written", isSaid);
     }
 
     [Fact]
     public void Spares_what_was_started_after_the_word_was_reset_however_long_it_was_held_up()
     {
         var innocent = _fake.Start();
-        _word.TryArm(1, 4, leaseId: 1);
+        _word.TryArm(1, margin: 4, leaseId: 1);
         Assert.True(_word.TryFire(1));
-        _word.Reset(); // the agent saw the first server gone, while this guard was about to kill
+        _word.Reset(); // the agent resets the record just before the guard kills
         _server.Kill();
         Assert.False(innocent.HasExited);
     }

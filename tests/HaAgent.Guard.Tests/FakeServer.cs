@@ -3,7 +3,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.Guard.Tests;
 
-/// <summary>Processes that look like PostgreSQL's to whoever scans /proc: a shell or a sleep under that name.</summary>
+/// <summary>
+/// Starts processes that look like PostgreSQL in <c>/proc</c>, using a copy of <c>/bin/sh</c> named <c>postgres</c>.
+/// </summary>
 internal sealed class FakeServer : IDisposable
 {
     private readonly TempFolder _folder = TempFolder.Create("fake");
@@ -21,13 +23,13 @@ internal sealed class FakeServer : IDisposable
 
     public string Binary => Path.Join(_folder.Path, "bin", "postgres");
 
-    /// <summary>How many of all that were started are left.</summary>
+    /// <summary>The number of started processes that are still running.</summary>
     public int Alive => _processes.Count(process => !process.HasExited);
 
-    /// <summary>A server that heeds its signals.</summary>
+    /// <summary>Starts a server that exits on SIGQUIT.</summary>
     public Process Start() => Run(Binary, DataDirectory, "-c", "read _");
 
-    /// <summary>A server that does not heed SIGQUIT.</summary>
+    /// <summary>Starts a server that ignores SIGQUIT, SIGINT and SIGTERM.</summary>
     public Process StartStubborn() => Run(Binary, DataDirectory, "-c", "trap '' QUIT INT TERM; read _");
 
     public Process Run(string program, string workingDirectory, params string[] words)
@@ -35,7 +37,7 @@ internal sealed class FakeServer : IDisposable
         var start = new ProcessStartInfo(program, words)
         {
             WorkingDirectory = workingDirectory,
-            RedirectStandardInput = true, // what it reads never comes
+            RedirectStandardInput = true, // keeps the shell blocked in "read"
             UseShellExecute = false,
         };
         var process = Process.Start(start) ?? throw new InvalidOperationException(program);

@@ -6,7 +6,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Guard.Tests;
 
-/// <summary>The guard's loop on a thread of the test, over a process that looks like a server.</summary>
+/// <summary>A base class for tests that run the guard loop on a thread against fake PostgreSQL processes.</summary>
 public abstract class GuardOnAThread : IDisposable
 {
     private protected const long Second = 1_000_000_000;
@@ -32,8 +32,8 @@ public abstract class GuardOnAThread : IDisposable
         _word = DeadlineWord.Open(_run.Path, _fake.DataDirectory);
         _word.Agent = (_agent.Id, GuardProcess.StartTicks(_agent.Id));
         _word.WatchedBy(Environment.ProcessId);
-        _knocks = new(_word.Path);
-        _server = new([_word.DataDirectory().ToArray()], MayKill);
+        _knocks = new KnockListener(_word.Path);
+        _server = new ServerProcesses([_word.DataDirectory().ToArray()], MayKill);
     }
 
     private string JournalFile => Path.Join(_run.Path, "journal");
@@ -42,7 +42,7 @@ public abstract class GuardOnAThread : IDisposable
 
     public void Dispose()
     {
-        _word.WatchedBy(pid: 1); // a loop that still runs gives way
+        _word.WatchedBy(pid: 1); // makes a running loop exit
         _thread?.Join();
         _server.Dispose();
         _timer.Dispose();
@@ -61,7 +61,7 @@ public abstract class GuardOnAThread : IDisposable
     private protected int Says(string sentence) =>
         File.ReadLines(JournalFile).Count(line => line.Contains(sentence, StringComparison.Ordinal));
 
-    /// <summary>While the disk hangs no signal ends anybody.</summary>
+    /// <summary>Simulates a hung disk by suppressing all signals while the flag is set.</summary>
     private bool MayKill()
     {
         if (_diskHangs)
@@ -91,5 +91,5 @@ public abstract class GuardOnAThread : IDisposable
         _thread.Start();
     }
 
-    private protected void Ended() => Assert.True(_thread!.Join(Soon), "the guard goes");
+    private protected void Ended() => Assert.True(_thread!.Join(Soon), "the guard did not exit");
 }

@@ -62,7 +62,7 @@ public class The_deadline_word
         Assert.True(guard.TryFire(Deadline));
         Assert.Equal(WordState.Fired, agent.State);
         Assert.False(agent.TryArm(Deadline * 2, Margin * 2, leaseId: 78));
-        Assert.Equal(Margin, guard.Margin); // by which the server is being ended
+        Assert.Equal(Margin, guard.Margin); // the guard still uses this margin
         Assert.False(agent.TryDisarm());
         Assert.Equal(WordState.Fired, guard.State);
         agent.Reset();
@@ -150,7 +150,7 @@ public class The_deadline_word
         }
 
         var bytes = File.ReadAllBytes(path);
-        bytes[8]++; // the version
+        bytes[8]++; // change the protocol version
         File.WriteAllBytes(path, bytes);
         Assert.Throws<IOException>(() => DeadlineWord.Watch(path));
         using var next = DeadlineWord.Open(run.Path, "/data/a");

@@ -10,14 +10,15 @@ public sealed class The_guard : GuardOnAThread
         _word.TryArm(deadline, margin: Second, leaseId: 1);
         Begin();
         server.WaitForExit();
-        Assert.True(Now >= deadline, $"{deadline - Now} ns before its deadline");
+        Assert.True(Now >= deadline, $"the guard fired {deadline - Now} ns before the deadline");
         Assert.Equal(WordState.Fired, _word.State);
         Assert.False(_word.TryArm(Now + (60 * Second), Second, leaseId: 1));
         _word.WatchedBy(pid: 1);
         Ended();
         Assert.Equal(0, _allocated);
         Assert.Matches(
-            @"the lease was not renewed in time, .* was (killed|stopped) \(.*begun \d+ ms after the deadline, gone after \d+ ms\)",
+            @"the lease was not renewed in time, .* was (killed|stopped) "
+                + @"\(.*begun \d+ ms after the deadline, gone after \d+ ms\)",
             Journal
         );
     }
@@ -32,7 +33,7 @@ public sealed class The_guard : GuardOnAThread
         {
             var looked = _word.GuardLookedAt;
             Assert.True(_word.TryArm(Now + (10 * Second), Second, leaseId: 1));
-            await WaitUntil("it looks again", () => _word.GuardLookedAt > looked);
+            await WaitUntil("the guard checks again", () => _word.GuardLookedAt > looked);
         }
 
         Assert.False(server.HasExited);

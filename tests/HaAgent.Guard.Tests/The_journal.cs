@@ -5,7 +5,7 @@ namespace HaAgent.Guard.Tests;
 
 public class The_journal
 {
-    /// <summary>Of a pipe without other settings.</summary>
+    /// <summary>The default capacity of a Linux pipe, in bytes.</summary>
     private const int PipeRoom = 65536;
 
     [Fact]

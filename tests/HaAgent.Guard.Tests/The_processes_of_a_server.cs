@@ -74,7 +74,7 @@ public class The_processes_of_a_server
             held!.Send(PidFd.SigStop);
         }
 
-        await WaitUntil("the server stands still", () => Proc.StandsStill(server.Id));
+        await WaitUntil("the server is stopped", () => Proc.StandsStill(server.Id));
 
         using var processes = new ServerProcesses(fake.DataDirectory);
         Assert.True(processes.End(orderly: 20_000_000));
@@ -87,8 +87,15 @@ public class The_processes_of_a_server
         using var fake = new FakeServer();
         fake.Start();
         var asked = 0;
-        using var processes = new ServerProcesses([Encoding.UTF8.GetBytes(fake.DataDirectory)], () => ++asked < 0);
-        processes.Kill(); // as if it waited for a disk: no signal ends it
+        bool CountAndSuppressSignal()
+        {
+            asked++;
+            return false;
+        }
+
+        // Suppressing every signal simulates a process that is blocked on disk I/O.
+        using var processes = new ServerProcesses([Encoding.UTF8.GetBytes(fake.DataDirectory)], CountAndSuppressSignal);
+        processes.Kill();
         Assert.Equal(1, fake.Alive);
         Assert.InRange(asked, 1, 20);
     }

@@ -1,6 +1,6 @@
 namespace HaAgent.Ctl.CommandLine;
 
-/// <summary>What an option takes.</summary>
+/// <summary>The type of value that an option accepts.</summary>
 internal enum OptionKind
 {
     Flag,
@@ -10,19 +10,20 @@ internal enum OptionKind
     Choice,
 }
 
-/// <param name="Names">As typed, in the order in which errors and the help name them.</param>
-/// <param name="Metavar">What the help calls the value.</param>
+/// <summary>Describes a command-line option.</summary>
+/// <param name="Names">The option's names with their dashes, in the order in which error messages list them.</param>
+/// <param name="Metavar">The placeholder for the value in help texts, such as <c>FILE</c>.</param>
 internal sealed record OptionSpec(string[] Names, OptionKind Kind, string Help, string Metavar = "TEXT")
 {
     public string[] Choices { get; init; } = [];
 
-    /// <summary>The help with the words that are allowed.</summary>
+    /// <summary>The help text, followed by the allowed values if they are restricted.</summary>
     public string FullHelp => Choices.Length == 0 ? Help : $"{Help} One of: {string.Join(", ", Choices)}.";
 
     public bool TakesValue => Kind != OptionKind.Flag;
 }
 
-/// <summary>How many words an argument takes.</summary>
+/// <summary>The number of values that a positional argument accepts.</summary>
 internal enum ArgumentCount
 {
     One,
@@ -30,10 +31,11 @@ internal enum ArgumentCount
     Any,
 }
 
-/// <param name="Name">As the usage line and errors call it, e.g. <c>CLUSTER_NAME</c>.</param>
+/// <summary>Describes a positional argument.</summary>
+/// <param name="Name">The name in usage lines and error messages, such as <c>CLUSTER_NAME</c>.</param>
 internal sealed record ArgumentSpec(string Name, ArgumentCount Count)
 {
-    /// <summary>The words that are allowed; empty: any.</summary>
+    /// <summary>The allowed values, or empty if any value is allowed.</summary>
     public string[] Choices { get; init; } = [];
 
     public string Metavar =>
@@ -46,23 +48,24 @@ internal sealed record ArgumentSpec(string Name, ArgumentCount Count)
         };
 }
 
-/// <summary>A command's words: what it is called and what it takes.</summary>
-/// <param name="Help">One sentence for <c>--help</c>.</param>
+/// <summary>Describes a command's syntax and documentation.</summary>
+/// <param name="Help">The one-sentence summary for <c>--help</c>.</param>
 internal sealed record CommandSpec(string Name, string Help, ArgumentSpec[] Arguments, OptionSpec[] Options)
 {
-    /// <summary>The heading under which the help lists it.</summary>
+    /// <summary>The heading under which the help lists the command.</summary>
     public CommandTopic Topic { get; init; }
 
-    /// <summary>Paragraphs: what an operator should know before using it.</summary>
+    /// <summary>Additional paragraphs for the command's help and the manual page.</summary>
     public string[] Details { get; init; } = [];
 
     public CommandExample[] Examples { get; init; } = [];
 }
 
-/// <param name="Words">The call, without the program's name unless it is more than one call.</param>
+/// <summary>An example in the help of a command.</summary>
+/// <param name="Words">The command line. The program name is omitted if the line starts with the command.</param>
 internal sealed record CommandExample(string Words, string Meaning);
 
-/// <summary>What a command is about.</summary>
+/// <summary>The groups into which the help sorts the commands.</summary>
 internal enum CommandTopic
 {
     Look,
@@ -72,8 +75,8 @@ internal enum CommandTopic
     Tool,
 }
 
-/// <summary>A call that the command line's grammar does not allow: exit code 2.</summary>
-/// <param name="command">The command whose usage line is shown; null for the program's own.</param>
+/// <summary>The command line is invalid. The exit code is 2.</summary>
+/// <param name="command">The command whose usage line is shown, or null for the general usage line.</param>
 internal sealed class UsageException(CommandSpec? command, string message) : Exception(message)
 {
     public CommandSpec? Command { get; } = command;

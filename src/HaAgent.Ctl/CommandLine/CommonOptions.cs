@@ -15,7 +15,7 @@ internal static class CommonOptions
     public static readonly OptionSpec DcsUrl = new(
         ["--dcs-url", "--dcs", "-d"],
         OptionKind.Text,
-        "The DCS, instead of the file's: [scheme://][host][:port][/namespace]. [env: DCS_URL]",
+        "Use this DCS instead of the configured one: [scheme://][host][:port][/namespace]. [env: DCS_URL]",
         "URL"
     );
 
@@ -28,7 +28,7 @@ internal static class CommonOptions
     public static readonly OptionSpec Group = new(
         ["--group"],
         OptionKind.Integer,
-        "Citus group. Not in this version.",
+        "Citus group. Not supported in this version.",
         "INTEGER"
     );
 
@@ -48,14 +48,14 @@ internal static class CommonOptions
     public static readonly OptionSpec Watch = new(
         ["-w", "--watch"],
         OptionKind.Number,
-        "Refresh every so many seconds.",
+        "Refresh at this interval, in seconds.",
         "SECONDS"
     );
 
     public static readonly OptionSpec Role = new(
         ["--role", "-r"],
         OptionKind.Choice,
-        "Only members with this role.",
+        "Select members with this role.",
         "ROLE"
     )
     {
@@ -65,19 +65,19 @@ internal static class CommonOptions
     public static readonly OptionSpec Member = new(
         ["--member", "-m"],
         OptionKind.Text,
-        "The member with this name.",
+        "Select the member with this name.",
         "NAME"
     );
 
     public static readonly ArgumentSpec Clusters = new("CLUSTER_NAMES", ArgumentCount.Any);
 
-    /// <summary>The configuration's <c>scope</c> when not given.</summary>
+    /// <summary>A cluster name that defaults to the <c>scope</c> setting.</summary>
     public static readonly ArgumentSpec OptionalCluster = new("CLUSTER_NAME", ArgumentCount.OneOrNone);
 
     public static readonly ArgumentSpec Cluster = new("CLUSTER_NAME", ArgumentCount.One);
 
     public static readonly ArgumentSpec Members = new("MEMBER_NAMES", ArgumentCount.Any);
 
-    /// <summary>The program's own options, before the command.</summary>
+    /// <summary>The options that precede the command.</summary>
     public static readonly OptionSpec[] Global = [ConfigFile, DcsUrl, Insecure, Help];
 }

@@ -1,6 +1,6 @@
 namespace HaAgent.Ctl.CommandLine;
 
-/// <summary>Usage lines and usage errors.</summary>
+/// <summary>Formats usage lines and usage errors.</summary>
 internal static class UsageText
 {
     public static string Line(string program, CommandSpec? command) =>
@@ -9,7 +9,7 @@ internal static class UsageText
             : $"Usage: {program} {command.Name} [OPTIONS]"
                 + string.Concat(command.Arguments.Select(argument => " " + argument.Metavar));
 
-    /// <summary>Four lines for stderr. The spec fixes the text (cli.md 2).</summary>
+    /// <summary>Formats a usage error for stderr, exactly as <c>patronictl</c> does.</summary>
     public static string Error(string program, UsageException error)
     {
         var called = error.Command is { } command ? $"{program} {command.Name}" : program;

@@ -3,12 +3,12 @@ using System.Globalization;
 namespace HaAgent.Ctl.CommandLine;
 
 /// <summary>
-/// Sorts words into options and arguments by the grammar of <c>patronictl</c> (cli.md 2). It is strict: an unknown word is an error with the
-/// text of <c>patronictl</c>.
+/// Parses a command line into options and positional arguments, with the grammar and the error messages of
+/// <c>patronictl</c>.
 /// </summary>
 /// <remarks>
-/// A general parser that takes a misspelled option for an argument would take <c>--froce</c> in <c>reload prod --froce</c> for the name of a
-/// member. There are few rules here, and the spec fixes their error texts.
+/// Unknown options are errors. A more lenient parser would treat the misspelled option in <c>reload prod --froce</c> as
+/// a member name. See docs/adr/0006-packages.md.
 /// </remarks>
 internal sealed class WordParser
 {
@@ -23,28 +23,32 @@ internal sealed class WordParser
     {
         _command = command;
         _options = options;
-        _words = new(words);
+        _words = new Queue<string>(words);
         _stopAtFirstArgument = stopAtFirstArgument;
     }
 
-    /// <summary>Reads the program's own options, which come before the command, and leaves the command and its words.</summary>
-    /// <exception cref="UsageException">An unknown option, or one without its value.</exception>
+    /// <summary>
+    /// Parses the global options and returns the remaining tokens, which start with the command name.
+    /// </summary>
+    /// <exception cref="UsageException">An option is unknown or lacks its value.</exception>
     public static (ParsedArguments Options, string[] Left) Global(OptionSpec[] options, IEnumerable<string> words)
     {
         var parser = new WordParser(command: null, options, words, stopAtFirstArgument: true);
         parser.Sort();
-        return (new(parser._given, new Dictionary<ArgumentSpec, string[]>()), [.. parser._words]);
+        return (new ParsedArguments(parser._given, new Dictionary<ArgumentSpec, string[]>()), [.. parser._words]);
     }
 
-    /// <remarks>With <c>--help</c> no other word is checked.</remarks>
-    /// <exception cref="UsageException">The words do not fit the command.</exception>
+    /// <summary>
+    /// Parses the tokens after the command name. Values are not validated if <c>--help</c> is present.
+    /// </summary>
+    /// <exception cref="UsageException">The tokens do not match the command's syntax.</exception>
     public static ParsedArguments Command(CommandSpec command, IEnumerable<string> words)
     {
         var parser = new WordParser(command, command.Options, words, stopAtFirstArgument: false);
         parser.Sort();
         if (parser._given.Exists(given => given.Option == CommonOptions.Help))
         {
-            return new([(CommonOptions.Help, null)], new Dictionary<ArgumentSpec, string[]>());
+            return new ParsedArguments([(CommonOptions.Help, null)], new Dictionary<ArgumentSpec, string[]>());
         }
 
         foreach (var (option, value) in parser._given)
@@ -52,7 +56,7 @@ internal sealed class WordParser
             parser.Check(option, value);
         }
 
-        return new(parser._given, parser.Deal());
+        return new ParsedArguments(parser._given, parser.Deal());
     }
 
     private void Sort()
@@ -98,22 +102,24 @@ internal sealed class WordParser
         var equals = word.IndexOf('=', StringComparison.Ordinal);
         var name = equals < 0 ? word : word[..equals];
         var option = Find(name);
-        if (equals >= 0 && !option.TakesValue)
+        if (equals < 0)
+        {
+            _given.Add((option, option.TakesValue ? NextWord(name) : null));
+            return;
+        }
+
+        if (!option.TakesValue)
         {
             throw Error($"Option '{name}' does not take a value.");
         }
 
-        _given.Add(
-            (
-                option,
-                equals >= 0 ? word[(equals + 1)..]
-                : option.TakesValue ? NextWord(name)
-                : null
-            )
-        );
+        _given.Add((option, word[(equals + 1)..]));
     }
 
-    /// <summary><c>-Wt</c> are two flags, <c>-fjson</c> is an option and its value.</summary>
+    /// <summary>
+    /// Parses short options, which can be combined: <c>-Wt</c> is two flags, and <c>-fjson</c> is an option with its
+    /// value.
+    /// </summary>
     private void TakeShort(string word)
     {
         for (var at = 1; at < word.Length; at++)
@@ -140,12 +146,8 @@ internal sealed class WordParser
     {
         var fault = option.Kind switch
         {
-            OptionKind.Integer
-                when !long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) =>
-                $"'{value}' is not a valid integer.",
-            OptionKind.Number
-                when !double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-                    || !double.IsFinite(number) => $"'{value}' is not a valid float.",
+            OptionKind.Integer when !IsInteger(value) => $"'{value}' is not a valid integer.",
+            OptionKind.Number when !IsFiniteNumber(value) => $"'{value}' is not a valid float.",
             OptionKind.Choice when !option.Choices.Contains(value) => NotOneOf(value, option.Choices),
             _ => null,
         };
@@ -155,6 +157,14 @@ internal sealed class WordParser
         }
     }
 
+    private static bool IsInteger(string? text) =>
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _);
+
+    private static bool IsFiniteNumber(string? text) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+        && double.IsFinite(number);
+
+    /// <summary>Distributes the positional values over the command's arguments.</summary>
     private Dictionary<ArgumentSpec, string[]> Deal()
     {
         var dealt = new Dictionary<ArgumentSpec, string[]>();

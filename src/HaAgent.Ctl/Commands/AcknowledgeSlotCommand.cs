@@ -3,7 +3,7 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>acknowledge-slot</c>: ends the report of a recreated logical slot.</summary>
+/// <summary><c>acknowledge-slot</c>: clears the warning about a recreated logical slot.</summary>
 internal sealed class AcknowledgeSlotCommand : CtlCommand
 {
     private static readonly ArgumentSpec Slot = new("SLOT_NAME", ArgumentCount.One);
@@ -19,17 +19,17 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
             Topic = CommandTopic.Servers,
             Details =
             [
-                "The consumer of a recreated slot may have missed changes. The list command, the log and a metric report "
-                    + "the slot until you acknowledge it. Resynchronize the consumer first.",
+                "The consumer of a recreated slot may have missed changes. The list command, the log and a metric "
+                    + "report the slot until you acknowledge it. Resynchronize the consumer first.",
             ],
-            Examples = [new("acknowledge-slot batman reports", "Stop reporting the slot reports.")],
+            Examples = [new CommandExample("acknowledge-slot batman reports", "Acknowledge the slot named reports.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var (name, slot) = (args.One(CommonOptions.Cluster)!, args.One(Slot)!); // the parser requires both
-        await using var store = ctl.Open(name);
-        var recreated = (await store.ReadAsync(stop)).RecreatedSlots;
+        await using var dcs = context.Open(name);
+        var recreated = (await dcs.ReadAsync(cancellationToken)).RecreatedSlots;
         if (!recreated.Contains(slot))
         {
             throw new CtlException(
@@ -38,7 +38,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         }
 
         var rest = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
-        var outcome = await store.WriteRecreatedSlotsAsync(rest, recreated.Version, stop);
+        var outcome = await dcs.WriteRecreatedSlotsAsync(rest, recreated.Version, cancellationToken);
         if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(
@@ -46,6 +46,6 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
             );
         }
 
-        ctl.Terminal.Line($"Success: acknowledged that slot {slot} was recreated");
+        context.Terminal.Line($"Success: acknowledged that slot {slot} was recreated");
     }
 }

@@ -11,24 +11,27 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>A cluster becomes a standby of another one, or independent of it (cli.md 7.15).</summary>
+/// <summary>
+/// Implements <c>demote-cluster</c> and <c>promote-cluster</c>, which turn a cluster into a standby cluster and back.
+/// </summary>
 /// <param name="verb"><c>demote</c> or <c>promote</c>.</param>
-/// <param name="targetRole">What the leader then is.</param>
-internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targetRole)
+/// <param name="targetRole">The leader's role after the change: <c>standby_leader</c> or <c>primary</c>.</param>
+internal sealed class ClusterRoleChange(CtlContext context, string verb, string targetRole)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private bool IsDemotion => targetRole == "standby_leader";
 
-    private string Noun => verb[..^1] + "ion";
+    private string Noun => IsDemotion ? "demotion" : "promotion";
 
-    /// <param name="standby">The new <c>standby_cluster</c>; null: none.</param>
-    /// <exception cref="CtlException">It cannot be done, or the operator said no.</exception>
-    public async Task RunAsync(ParsedArguments args, JsonObject? standby, CancellationToken stop)
+    /// <summary>Asks for confirmation, changes the configuration and waits until the leader has its new role.</summary>
+    /// <param name="standby">The new <c>standby_cluster</c> section, or null to remove it.</param>
+    /// <exception cref="CtlException">The change is not possible, or the operator declined it.</exception>
+    public async Task RunAsync(ParsedArguments args, JsonObject? standby, CancellationToken cancellationToken)
     {
-        var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
+        var name = context.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
         var leader = cluster.LeaderMember ?? throw new CtlException($"Cluster has no leader, {Noun} is not possible");
         if (leader.Role == targetRole)
         {
@@ -38,45 +41,59 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
         if (ClusterConfig.Of(cluster).IsPaused)
         {
             throw new CtlException(
-                $"Maintenance mode is on, and no member changes its role in it. End it first: {ctl.Program} resume"
+                $"Cannot change the cluster's role in maintenance mode. Run \"{context.Program} resume\" first."
             );
         }
 
-        ctl.Terminal.Line("Current cluster topology");
-        ctl.Terminal.Out.Write(MemberTable.Render(cluster, name));
+        context.Terminal.Line("Current cluster topology");
+        context.Terminal.Out.Write(MemberTable.Render(cluster, name));
         if (
             !args.Has(CommonOptions.Force)
-            && !await ctl.Prompts.ConfirmAsync($"Are you sure you want to {verb} {name} cluster?", stop)
+            && !await context.Prompts.ConfirmAsync(
+                $"Are you sure you want to {verb} {name} cluster?",
+                cancellationToken
+            )
         )
         {
             throw new CtlException($"Aborted cluster {Noun}");
         }
 
-        // After the prompt, which may have been open for a long time.
+        // Check after the prompt, because the operator may have taken a long time to answer.
         if (!IsDemotion && !args.Has(PromoteClusterCommand.AcceptDataLoss))
         {
-            await PromotionLossCheck.RequireNoLossAsync(ctl, store, leader, stop);
+            await PromotionLossCheck.RequireNoLossAsync(context, dcs, leader, cancellationToken);
         }
 
-        await SendAsync(store, leader, name, standby, stop);
-        await AwaitAsync(store, leader, stop);
-        ctl.Terminal.Out.Write(MemberTable.Render(await store.ReadAsync(stop), name));
+        await SendAsync(dcs, leader, name, standby, cancellationToken);
+        await AwaitAsync(dcs, leader, cancellationToken);
+        context.Terminal.Out.Write(MemberTable.Render(await dcs.ReadAsync(cancellationToken), name));
     }
 
     private async Task SendAsync(
-        IClusterStore store,
+        IClusterStore dcs,
         Member leader,
         string name,
         JsonObject? standby,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var body = new JsonObject { ["standby_cluster"] = standby };
-        var answer = await ctl.Api.SendAsync(HttpMethod.Patch, leader, "config", body, MemberApi.Promptly, stop);
+        var answer = await context.Api.SendAsync(
+            HttpMethod.Patch,
+            leader,
+            "config",
+            body,
+            MemberApi.Promptly,
+            cancellationToken
+        );
         var refusal = answer switch
         {
             ApiAnswer.Answered { Code: 200 } => null,
-            ApiAnswer.Answered denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(store, body, stop),
+            ApiAnswer.Answered denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(
+                dcs,
+                body,
+                cancellationToken
+            ),
             ApiAnswer.Answered(var code, var text) => string.Create(
                 CultureInfo.InvariantCulture,
                 $"status code={code}, ({text})"
@@ -91,15 +108,22 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
         }
     }
 
-    /// <summary>Any other refusal is deliberate, such as that of an allowlist, and is not bypassed.</summary>
+    /// <summary>
+    /// Whether the member refused only because its REST API has no authentication. Other refusals, such as by an
+    /// allowlist, are deliberate and must not be bypassed through the DCS.
+    /// </summary>
     private static bool IsFromUnprotectedApi(ApiAnswer.Answered answer) =>
         answer.Code == 403 && answer.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
 
-    /// <summary>Applies the patch as <c>edit-config</c> would.</summary>
-    /// <returns>Why it was not written; null if it was.</returns>
-    private async Task<string?> WriteToDcsAsync(IClusterStore store, JsonObject patch, CancellationToken stop)
+    /// <summary>Writes the patch directly to the DCS, as <c>edit-config</c> would.</summary>
+    /// <returns>An error message, or null on success.</returns>
+    private async Task<string?> WriteToDcsAsync(
+        IClusterStore dcs,
+        JsonObject patch,
+        CancellationToken cancellationToken
+    )
     {
-        var cluster = await store.ReadAsync(stop);
+        var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
         {
             return "the config key is missing or unreadable";
@@ -107,8 +131,8 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
 
         var after = before.DeepClone().AsObject();
         MergePatch.Apply(after, patch);
-        await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop);
-        return await store.WriteConfigAsync(JsonText.Compact(after), stored.Version, stop) switch
+        await ChangeValidator.ValidateAsync(context, cluster, before, after, cancellationToken);
+        return await dcs.WriteConfigAsync(JsonText.Compact(after), stored.Version, cancellationToken) switch
         {
             WriteOutcome.Written => null,
             WriteOutcome.Refused => "the configuration was changed concurrently: try again",
@@ -117,28 +141,24 @@ internal sealed class ClusterRoleChange(CtlContext ctl, string verb, string targ
         };
     }
 
-    private async Task AwaitAsync(IClusterStore store, Member before, CancellationToken stop)
+    private async Task AwaitAsync(IClusterStore dcs, Member before, CancellationToken cancellationToken)
     {
         while (true)
         {
-            await Task.Delay(PollInterval, ctl.Clock, stop);
-            var cluster = await store.ReadAsync(stop);
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+            var cluster = await dcs.ReadAsync(cancellationToken);
             var leader = cluster.LeaderMember;
             var previous = cluster.Find(before.Name);
-            if (
-                leader is { IsRunning: true }
-                && leader.Role == targetRole
-                && (!IsDemotion || previous is { IsRunning: true })
-            )
+            var hasNewRole = leader is { IsRunning: true } && leader.Role == targetRole;
+            if (hasNewRole && (!IsDemotion || previous is { IsRunning: true }))
             {
-                ctl.Terminal.Line($"{ctl.Timestamp()} cluster is successfully {verb}d");
+                context.Terminal.Line($"{context.Timestamp()} cluster is successfully {verb}d");
                 return;
             }
 
-            ctl.Terminal.Line(
-                $"{ctl.Timestamp()} {Progress(leader, IsDemotion && leader?.Name != before.Name ? previous : null)}"
-            );
-            await ctl.Terminal.Out.FlushAsync(stop);
+            var replacedLeader = IsDemotion && leader?.Name != before.Name ? previous : null;
+            context.Terminal.Line($"{context.Timestamp()} {Progress(leader, replacedLeader)}");
+            await context.Terminal.Out.FlushAsync(cancellationToken);
         }
     }
 

@@ -1,6 +1,6 @@
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>All verbs, in the order of the help.</summary>
+/// <summary>All commands, in the order in which the help lists them.</summary>
 internal static class CommandTable
 {
     public static readonly CtlCommand[] All =

@@ -3,7 +3,7 @@ using HaAgent.Ctl.Completion;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>completion</c>: what a shell needs to complete this program's words.</summary>
+/// <summary><c>completion</c>: prints a shell completion script.</summary>
 internal sealed class CompletionCommand : CtlCommand
 {
     private static readonly ArgumentSpec Shell = new("{bash|zsh|fish}", ArgumentCount.One)
@@ -12,31 +12,37 @@ internal sealed class CompletionCommand : CtlCommand
     };
 
     public override CommandSpec Spec { get; } =
-        new("completion", "Print what a shell needs to complete commands and options.", [Shell], [CommonOptions.Help])
+        new("completion", "Print a shell completion script.", [Shell], [CommonOptions.Help])
         {
             Topic = CommandTopic.Tool,
             Details =
             [
-                "Commands, options, formats, roles and files are completed; names of clusters and members are not, as they would have to "
-                    + "be asked for.",
+                "The script completes commands, options, formats, roles and file names. It does not complete cluster "
+                    + "or member names, because that would require a request to the DCS.",
             ],
             Examples =
             [
-                new("source <(haagentctl completion bash)", "In ~/.bashrc."),
-                new("haagentctl completion zsh > \"${fpath[1]}/_haagentctl\"", "Once, for zsh."),
-                new("haagentctl completion fish > ~/.config/fish/completions/haagentctl.fish", "Once, for fish."),
+                new CommandExample("source <(haagentctl completion bash)", "Add this line to ~/.bashrc."),
+                new CommandExample(
+                    "haagentctl completion zsh > \"${fpath[1]}/_haagentctl\"",
+                    "Install the script for zsh."
+                ),
+                new CommandExample(
+                    "haagentctl completion fish > ~/.config/fish/completions/haagentctl.fish",
+                    "Install the script for fish."
+                ),
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         CommandSpec[] commands = [.. CommandTable.All.Select(command => command.Spec)];
-        return ctl.Terminal.Out.WriteAsync(
+        return context.Terminal.Out.WriteAsync(
             args.One(Shell) switch
             {
-                "bash" => BashCompletion.Render(ctl.Program, CommonOptions.Global, commands),
-                "zsh" => ZshCompletion.Render(ctl.Program, CommonOptions.Global, commands),
-                _ => FishCompletion.Render(ctl.Program, CommonOptions.Global, commands),
+                "bash" => BashCompletion.Render(context.Program, CommonOptions.Global, commands),
+                "zsh" => ZshCompletion.Render(context.Program, CommonOptions.Global, commands),
+                _ => FishCompletion.Render(context.Program, CommonOptions.Global, commands),
             }
         );
     }

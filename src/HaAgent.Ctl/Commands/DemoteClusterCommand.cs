@@ -4,35 +4,40 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>demote-cluster</c>: the cluster follows another one.</summary>
+/// <summary><c>demote-cluster</c>: turns a cluster into a standby cluster.</summary>
 internal sealed class DemoteClusterCommand : CtlCommand
 {
     private static readonly OptionSpec Host = new(
         ["--host"],
         OptionKind.Text,
-        "Address of the cluster to replicate from."
+        "Host of the source cluster to replicate from."
     );
 
-    private static readonly OptionSpec Port = new(["--port"], OptionKind.Integer, "Its port.", "INTEGER");
+    private static readonly OptionSpec Port = new(
+        ["--port"],
+        OptionKind.Integer,
+        "Port of the source cluster.",
+        "INTEGER"
+    );
 
     private static readonly OptionSpec RestoreCommand = new(
         ["--restore-command"],
         OptionKind.Text,
-        "Fetches its WAL from an archive.",
+        "Command that fetches the source cluster's WAL from an archive.",
         "COMMAND"
     );
 
     private static readonly OptionSpec Slot = new(
         ["--primary-slot-name"],
         OptionKind.Text,
-        "The replication slot to use there.",
+        "Replication slot to use on the source cluster.",
         "NAME"
     );
 
     public override CommandSpec Spec { get; } =
         new(
             "demote-cluster",
-            "Make a cluster the standby of another one.",
+            "Turn a cluster into a standby cluster.",
             [CommonOptions.OptionalCluster],
             [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Help]
         )
@@ -40,13 +45,19 @@ internal sealed class DemoteClusterCommand : CtlCommand
             Topic = CommandTopic.Lead,
             Details =
             [
-                "The leader becomes a standby leader, which replicates from the given address or archive. Needs one "
-                    + "of --host, --port and --restore-command.",
+                "The leader becomes a standby leader, which replicates from the given server or WAL archive. At least "
+                    + "one of --host, --port and --restore-command is required.",
             ],
-            Examples = [new("demote-cluster batman --host 10.0.1.1 --port 5432", "Follow that server.")],
+            Examples =
+            [
+                new CommandExample(
+                    "demote-cluster batman --host 10.0.1.1 --port 5432",
+                    "Replicate from the server at 10.0.1.1."
+                ),
+            ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         if (!args.Has(Host) && !args.Has(Port) && !args.Has(RestoreCommand))
         {
@@ -77,6 +88,6 @@ internal sealed class DemoteClusterCommand : CtlCommand
             standby["primary_slot_name"] = slot;
         }
 
-        return new ClusterRoleChange(ctl, "demote", "standby_leader").RunAsync(args, standby, stop);
+        return new ClusterRoleChange(context, "demote", "standby_leader").RunAsync(args, standby, cancellationToken);
     }
 }

@@ -4,13 +4,13 @@ using HaAgent.Ctl.Members;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>dsn</c>: where to connect to.</summary>
+/// <summary><c>dsn</c>: prints the connection string of a member.</summary>
 internal sealed class DsnCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
         new(
             "dsn",
-            "Print the address of a member; by default of the leader.",
+            "Print the connection string of a member (default: the leader).",
             [CommonOptions.OptionalCluster],
             [CommonOptions.Role, CommonOptions.Member, CommonOptions.Group, CommonOptions.Help]
         )
@@ -18,25 +18,25 @@ internal sealed class DsnCommand : CtlCommand
             Topic = CommandTopic.Look,
             Details =
             [
-                "The address comes from what the member has published in the DCS; nobody is connected to. With --role "
-                    + "any it is the first member's.",
+                "The host and port come from the member's key in the DCS; the command does not connect to PostgreSQL. "
+                    + "With --role any, the first member is used.",
             ],
             Examples =
             [
-                new("psql \"$(haagentctl dsn batman) user=postgres\"", "Connect to the leader, whoever it is."),
+                new CommandExample("psql \"$(haagentctl dsn batman) user=postgres\"", "Connect to the current leader."),
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var (role, member) = MemberSelection.RoleOrMember(args);
-        await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop);
+        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        var cluster = await dcs.ReadAsync(cancellationToken);
         var address = MemberSelection
             .Candidates(cluster, role ?? "leader", member)
             .Select(MemberAddress.Of)
             .FirstOrDefault()
             ?? throw new CtlException("Can not find a suitable member");
-        ctl.Terminal.Line(string.Create(CultureInfo.InvariantCulture, $"host={address.Host} port={address.Port}"));
+        context.Terminal.Line(string.Create(CultureInfo.InvariantCulture, $"host={address.Host} port={address.Port}"));
     }
 }

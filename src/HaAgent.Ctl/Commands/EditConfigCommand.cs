@@ -7,7 +7,7 @@ using HaAgent.Ctl.Editing;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>edit-config</c>: changes the dynamic configuration, shown as a diff first (cli.md 7.6).</summary>
+/// <summary><c>edit-config</c>: changes the dynamic configuration after showing a diff.</summary>
 internal sealed class EditConfigCommand : CtlCommand
 {
     private static readonly OptionSpec Quiet = new(["--quiet", "-q"], OptionKind.Flag, "Do not show changes.");
@@ -15,7 +15,7 @@ internal sealed class EditConfigCommand : CtlCommand
     private static readonly OptionSpec Set = new(
         ["--set", "-s"],
         OptionKind.Text,
-        "Set a.b.c=value. Can be given several times.",
+        "Set a value, such as a.b.c=value. Can be repeated.",
         "NAME=VALUE"
     );
 
@@ -29,14 +29,14 @@ internal sealed class EditConfigCommand : CtlCommand
     private static readonly OptionSpec ApplyFile = new(
         ["--apply"],
         OptionKind.Text,
-        "Lay a YAML file over the configuration; - is stdin.",
+        "Merge a YAML file into the configuration. Use - for stdin.",
         "FILE"
     );
 
     private static readonly OptionSpec ReplaceFile = new(
         ["--replace"],
         OptionKind.Text,
-        "Take a YAML file for the configuration; - is stdin.",
+        "Replace the configuration with a YAML file. Use - for stdin.",
         "FILE"
     );
 
@@ -60,29 +60,29 @@ internal sealed class EditConfigCommand : CtlCommand
             Topic = CommandTopic.Settings,
             Details =
             [
-                "Without -s, -p, --apply and --replace it opens an editor. The change is shown and asked about, and "
-                    + "written only if nobody else has changed the configuration meanwhile. Members take it within "
-                    + "loop_wait.",
+                "Without -s, -p, --apply or --replace, the command opens an editor. It shows the change as a diff and "
+                    + "asks for confirmation. The write fails if the configuration was changed concurrently. Members "
+                    + "apply the change within loop_wait seconds.",
             ],
             Examples =
             [
-                new("edit-config batman", "In $EDITOR."),
-                new(
+                new CommandExample("edit-config batman", "Edit the configuration in $EDITOR."),
+                new CommandExample(
                     "edit-config batman -p max_connections=200 -s ttl=20",
-                    "Without an editor. A value of null takes a setting away."
+                    "Change two settings without an editor. The value null removes a setting."
                 ),
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
+        var name = context.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
         var stored = cluster.Config ?? throw new CtlException($"The config key does not exist in the cluster {name}");
 
         var before = StoredConfig.Parse(stored);
-        var after = await EditAsync(ctl, args, name, before, stop);
+        var after = await EditAsync(context, args, name, before, cancellationToken);
         if (SecretMask.Restore(after, before) is { } masked)
         {
             throw new CtlException(
@@ -90,12 +90,12 @@ internal sealed class EditConfigCommand : CtlCommand
             );
         }
 
-        await ChangeValidator.ValidateAsync(ctl, cluster, before, after, stop);
+        await ChangeValidator.ValidateAsync(context, cluster, before, after, cancellationToken);
         if (StoredConfig.Same(before, after))
         {
             if (!args.Has(Quiet))
             {
-                ctl.Terminal.Line("Not changed");
+                context.Terminal.Line("Not changed");
             }
 
             return;
@@ -104,27 +104,27 @@ internal sealed class EditConfigCommand : CtlCommand
         if (!args.Has(Quiet))
         {
             var diff = UnifiedDiff.Of(StoredConfig.Yaml(before), StoredConfig.Yaml(after));
-            await DiffDisplay.ShowAsync(ctl, diff, stop);
+            await DiffDisplay.ShowAsync(context, diff, cancellationToken);
         }
 
-        if (await MayWriteAsync(ctl, args, stop))
+        if (await MayWriteAsync(context, args, cancellationToken))
         {
-            var outcome = await store.WriteConfigAsync(JsonText.Compact(after), stored.Version, stop);
-            Report(ctl, outcome);
+            var outcome = await dcs.WriteConfigAsync(JsonText.Compact(after), stored.Version, cancellationToken);
+            Report(context, outcome);
         }
     }
 
     private static async Task<JsonObject> EditAsync(
-        CtlContext ctl,
+        CtlContext context,
         ParsedArguments args,
         string name,
         JsonObject before,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         if (!args.Has(Set) && !args.Has(Parameter) && !args.Has(ApplyFile) && !args.Has(ReplaceFile))
         {
-            var text = await ExternalEditor.EditAsync(ctl, name, StoredConfig.Yaml(before), stop);
+            var text = await ExternalEditor.EditAsync(context, name, StoredConfig.Yaml(before), cancellationToken);
             return Map(text, "the edited configuration");
         }
 
@@ -132,12 +132,12 @@ internal sealed class EditConfigCommand : CtlCommand
         if (args.Text(ReplaceFile) is { } replacement)
         {
             after.Clear();
-            MergePatch.Apply(after, await ReadAsync(ctl, replacement, stop));
+            MergePatch.Apply(after, await ReadAsync(context, replacement, cancellationToken));
         }
 
         if (args.Text(ApplyFile) is { } patch)
         {
-            MergePatch.Apply(after, await ReadAsync(ctl, patch, stop));
+            MergePatch.Apply(after, await ReadAsync(context, patch, cancellationToken));
         }
 
         Array.ForEach(args.All(Set), pair => SettingPath.Apply(after, pair));
@@ -145,14 +145,21 @@ internal sealed class EditConfigCommand : CtlCommand
         return after;
     }
 
-    private static async Task<JsonObject> ReadAsync(CtlContext ctl, string file, CancellationToken stop) =>
-        Map(await OperatorFile.ReadAsync(ctl, file, stop), file == "-" ? "stdin" : file);
+    private static async Task<JsonObject> ReadAsync(
+        CtlContext context,
+        string file,
+        CancellationToken cancellationToken
+    ) => Map(await OperatorFile.ReadAsync(context, file, cancellationToken), file == "-" ? "stdin" : file);
 
     private static JsonObject Map(string text, string source) =>
         Yaml11.Parse(text, source) as JsonObject
         ?? throw new CtlException($"{source} is not a YAML map: write settings as 'name: value'.");
 
-    private static async Task<bool> MayWriteAsync(CtlContext ctl, ParsedArguments args, CancellationToken stop)
+    private static async Task<bool> MayWriteAsync(
+        CtlContext context,
+        ParsedArguments args,
+        CancellationToken cancellationToken
+    )
     {
         if (args.Has(CommonOptions.Force))
         {
@@ -161,28 +168,28 @@ internal sealed class EditConfigCommand : CtlCommand
 
         if (args.Text(ApplyFile) == "-" || args.Text(ReplaceFile) == "-")
         {
-            // The change was read from stdin, so there is no input left for an answer.
-            ctl.Terminal.Line("Use --force option to apply changes");
+            // The change was read from stdin, so the confirmation cannot be read from there.
+            context.Terminal.Line("Use --force option to apply changes");
             return false;
         }
 
-        return await ctl.Prompts.ConfirmAsync("Apply these changes?", stop);
+        return await context.Prompts.ConfirmAsync("Apply these changes?", cancellationToken);
     }
 
-    private static void Report(CtlContext ctl, WriteOutcome outcome)
+    private static void Report(CtlContext context, WriteOutcome outcome)
     {
         switch (outcome)
         {
             case WriteOutcome.Written:
-                ctl.Terminal.Line("Configuration changed");
+                context.Terminal.Line("Configuration changed");
                 break;
             case WriteOutcome.Refused:
                 throw new CtlException("Config modification aborted due to concurrent changes");
             case WriteOutcome.Unknown:
-                throw new CtlException("The store did not confirm the change: look at show-config, then try again.");
+                throw new CtlException("The DCS did not confirm the change: check show-config, then try again.");
             case WriteOutcome.Denied:
                 throw new CtlException(
-                    "The store does not take the change: it is out of space, or its user may not write this key."
+                    "The DCS rejected the change: it is out of space, or the DCS user may not write this key."
                 );
         }
     }

@@ -3,13 +3,13 @@ using HaAgent.Ctl.Members;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>failover</c>: a given member becomes leader, also when there is none.</summary>
+/// <summary><c>failover</c>: promotes a given member, even if the cluster has no leader.</summary>
 internal sealed class FailoverCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
         new(
             "failover",
-            "Make a given member the leader, also when there is none.",
+            "Fail over to a given member, even if there is no leader.",
             [CommonOptions.OptionalCluster],
             [CommonOptions.Group, RoleChange.CandidateOption, CommonOptions.Force, CommonOptions.Help]
         )
@@ -17,17 +17,17 @@ internal sealed class FailoverCommand : CtlCommand
             Topic = CommandTopic.Lead,
             Details =
             [
-                "For a cluster that has no leader, or whose leader cannot hand over. When there is a healthy leader, "
-                    + "prefer switchover.",
+                "Use this command when the cluster has no leader or a switchover is not possible. If the leader is "
+                    + "healthy, use switchover instead.",
             ],
-            Examples = [new("failover batman --candidate n1", "Make n1 the leader.")],
+            Examples = [new CommandExample("failover batman --candidate n1", "Make n1 the leader.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var force = args.Has(CommonOptions.Force);
-        await using var change = await RoleChange.BeginAsync(ctl, "failover", args, stop);
-        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, stop)
+        await using var change = await RoleChange.BeginAsync(context, "failover", args, cancellationToken);
+        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, cancellationToken)
             ?? throw new CtlException("Failover could be performed only to a specific candidate");
         change.CheckCandidate(candidate);
 
@@ -35,19 +35,19 @@ internal sealed class FailoverCommand : CtlCommand
         {
             if (
                 IsAsynchronous(change, candidate)
-                && !await ctl.Prompts.ConfirmAsync(
+                && !await context.Prompts.ConfirmAsync(
                     $"Are you sure you want to failover to the asynchronous node {candidate}?",
-                    stop
+                    cancellationToken
                 )
             )
             {
                 throw new CtlException("Aborting failover");
             }
 
-            await change.ConfirmAsync(at: null, stop);
+            await change.ConfirmAsync(at: null, cancellationToken);
         }
 
-        await change.AskAsync(leader: null, candidate, at: null, stop);
+        await change.AskAsync(leader: null, candidate, at: null, cancellationToken);
     }
 
     private static bool IsAsynchronous(RoleChange change, string candidate) =>

@@ -7,7 +7,7 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>flush</c>: cancels what is scheduled (cli.md 7.13).</summary>
+/// <summary><c>flush</c>: cancels scheduled restarts or a scheduled switchover.</summary>
 internal sealed class FlushCommand : CtlCommand
 {
     private static readonly ArgumentSpec Target = new("{restart|switchover}", ArgumentCount.One)
@@ -26,55 +26,55 @@ internal sealed class FlushCommand : CtlCommand
             Topic = CommandTopic.Servers,
             Details =
             [
-                "restart: the members asked for forget the restart that they were told to do later. switchover: the "
-                    + "cluster does not switch over at the scheduled time.",
+                "With restart, the command cancels the scheduled restarts of the selected members. With switchover, "
+                    + "it cancels the cluster's scheduled switchover.",
             ],
             Examples =
             [
-                new("flush batman n1 restart", "No restart of n1."),
-                new("flush batman switchover", "No switchover."),
+                new CommandExample("flush batman n1 restart", "Cancel the scheduled restart of n1."),
+                new CommandExample("flush batman switchover", "Cancel the scheduled switchover."),
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
+        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
         if (args.One(Target) == "restart")
         {
-            await RestartsAsync(args, ctl, cluster, name, stop);
+            await RestartsAsync(args, context, cluster, name, cancellationToken);
         }
         else
         {
-            await SwitchoverAsync(ctl, store, cluster, name, stop);
+            await SwitchoverAsync(context, dcs, cluster, name, cancellationToken);
         }
     }
 
     private static async Task RestartsAsync(
         ParsedArguments args,
-        CtlContext ctl,
+        CtlContext context,
         ClusterState cluster,
         string name,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        var members = MemberSelection.Choose(ctl, cluster, name, MembersAsked.By(args));
+        var members = MemberSelection.Choose(context, cluster, name, MembersAsked.By(args));
         if (!args.Has(CommonOptions.Force))
         {
-            await MemberSelection.ConfirmAsync(ctl, "flush", members, stop);
+            await MemberSelection.ConfirmAsync(context, "flush", members, cancellationToken);
         }
 
-        var report = new ActionReport(ctl);
+        var report = new ActionReport(context);
         foreach (var member in members)
         {
             if (ScheduledRestart.IsOn(member))
             {
-                await ScheduledRestart.DeleteAsync(ctl, report, member, silent: false, stop);
+                await ScheduledRestart.DeleteAsync(context, report, member, silent: false, cancellationToken);
             }
             else
             {
-                ctl.Terminal.Line($"No scheduled restart for member {member.Name}");
+                context.Terminal.Line($"No scheduled restart for member {member.Name}");
             }
         }
 
@@ -82,70 +82,72 @@ internal sealed class FlushCommand : CtlCommand
     }
 
     private static async Task SwitchoverAsync(
-        CtlContext ctl,
-        IClusterStore store,
+        CtlContext context,
+        IClusterStore dcs,
         ClusterState cluster,
         string name,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         if (cluster.IsUnreadable(DcsRecord.Failover))
         {
-            // A Patroni member would answer that no switchover is scheduled.
-            await ClearAsync(store, cluster.Failover.Version, stop);
-            ctl.Terminal.Line("Success: unreadable switchover request deleted");
+            // Clear the key directly, because a Patroni member would respond that no switchover is scheduled.
+            await ClearAsync(dcs, cluster.Failover.Version, cancellationToken);
+            context.Terminal.Line("Success: unreadable switchover request deleted");
             return;
         }
 
         if (cluster.Failover is not { IsPresent: true, IsScheduled: true } request)
         {
-            ctl.Terminal.Line("No pending scheduled switchover");
+            context.Terminal.Line("No pending scheduled switchover");
             return;
         }
 
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
-            var answer = await ctl.Api.SendAsync(
+            var answer = await context.Api.SendAsync(
                 HttpMethod.Delete,
                 member,
                 "switchover",
                 body: null,
                 MemberApi.Promptly,
-                stop
+                cancellationToken
             );
-            if (IsFinal(ctl, member, answer))
+            if (IsFinal(context, member, answer))
             {
                 return;
             }
         }
 
-        ctl.Terminal.Line($"{ctl.Timestamp(5)} Could not find any accessible member of cluster {name}");
-        await ClearAsync(store, request.Version, stop);
+        context.Terminal.Line(
+            $"{context.Timestamp(fractionalDigits: 5)} Could not find any accessible member of cluster {name}"
+        );
+        await ClearAsync(dcs, request.Version, cancellationToken);
     }
 
-    private static async Task ClearAsync(IClusterStore store, DcsVersion version, CancellationToken stop)
+    private static async Task ClearAsync(IClusterStore dcs, DcsVersion version, CancellationToken cancellationToken)
     {
-        if (await store.ClearFailoverAsync(version, stop) != WriteOutcome.Written)
+        if (await dcs.ClearFailoverAsync(version, cancellationToken) != WriteOutcome.Written)
         {
             throw new CtlException(
-                "The store did not confirm that the switchover is taken back: see the list command, then try again."
+                "The DCS did not confirm that the switchover was canceled: see the list command, then try again."
             );
         }
     }
 
-    /// <summary>Prints what the answer means. False: another member must be asked.</summary>
-    private static bool IsFinal(CtlContext ctl, Member member, ApiAnswer answer)
+    /// <summary>Prints a member's response. Returns false if the request must be sent to the next member.</summary>
+    private static bool IsFinal(CtlContext context, Member member, ApiAnswer answer)
     {
         switch (answer)
         {
             case ApiAnswer.Answered { Code: 200 }:
-                ctl.Terminal.Line("Success: scheduled switchover deleted");
+                context.Terminal.Line("Success: scheduled switchover deleted");
                 return true;
             case ApiAnswer.Answered { Code: 404 }:
-                ctl.Terminal.Line("Failed: no switchover is scheduled");
+                context.Terminal.Line("Failed: no switchover is scheduled");
                 return true;
             case ApiAnswer.Answered(var code, var body):
-                ctl.Terminal.Line(
+                context.Terminal.Line(
                     string.Create(
                         CultureInfo.InvariantCulture,
                         $"Failed: member={member.Name}, status_code={code}, ({body})"
@@ -153,10 +155,10 @@ internal sealed class FlushCommand : CtlCommand
                 );
                 return false;
             case ApiAnswer.Unreachable(var why):
-                ctl.Log.Warning($"Member {member.Name} is not accessible: {why}");
+                context.Log.Warning($"Member {member.Name} is not accessible: {why}");
                 return false;
             case ApiAnswer.Silent silent:
-                ctl.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
+                context.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
                 return false;
             default:
                 throw new System.Diagnostics.UnreachableException();

@@ -6,7 +6,7 @@ using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>history</c>: the promotions that the cluster remembers.</summary>
+/// <summary><c>history</c>: prints the cluster's timeline history.</summary>
 internal sealed class HistoryCommand : CtlCommand
 {
     private static readonly Column[] Columns =
@@ -27,22 +27,26 @@ internal sealed class HistoryCommand : CtlCommand
         )
         {
             Topic = CommandTopic.Look,
-            Details = ["One row for each timeline that has ended: where (LSN, in bytes), why, when, and who led then."],
-            Examples = [new("history batman -f tsv", "For a spreadsheet.")],
+            Details =
+            [
+                "Each row describes the end of a timeline: the LSN of the switch (in bytes), the reason, the time and "
+                    + "the new leader.",
+            ],
+            Examples = [new CommandExample("history batman -f tsv", "Print the history as tab-separated values.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop);
+        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.IsUnreadable(DcsRecord.History))
         {
-            ctl.Log.Warning("The history in the DCS is unreadable; the leader rewrites it");
+            context.Log.Warning("The history in the DCS is unreadable; the leader rewrites it");
         }
 
         var lines = cluster.History ?? [];
         var listing = new Listing(Columns, [.. lines.Select(Row)]);
-        ctl.Terminal.Out.Write(listing.Render(OutputFormats.Parse(args.Text(CommonOptions.Format))));
+        context.Terminal.Out.Write(listing.Render(OutputFormats.Parse(args.Text(CommonOptions.Format))));
     }
 
     private static JsonNode?[] Row(HistoryLine line) =>

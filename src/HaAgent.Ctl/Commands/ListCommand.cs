@@ -4,13 +4,13 @@ using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>list</c>: the members of one or several clusters.</summary>
+/// <summary><c>list</c>: prints the members of one or more clusters.</summary>
 internal sealed class ListCommand : CtlCommand
 {
     private static readonly OptionSpec Extended = new(
         ["--extended", "-e"],
         OptionKind.Flag,
-        "Show some extra information even where no member has it."
+        "Show the optional columns even if they are empty."
     );
 
     private static readonly OptionSpec Timestamp = new(
@@ -38,20 +38,20 @@ internal sealed class ListCommand : CtlCommand
             Topic = CommandTopic.Look,
             Details =
             [
-                "Lag is in MB: how far a member's received and replayed WAL is behind the position "
-                    + "that the leader last published. A position that is not known is shown as unknown, never as 0.",
+                "The lag columns show, in MB, how far a member's receive and replay LSNs are behind the LSN that the "
+                    + "leader last published. A missing LSN is shown as unknown, never as 0.",
             ],
             Examples =
             [
-                new("list", "The cluster of the configuration file."),
-                new("list -W", "The same on a cleared screen every 2 seconds."),
-                new("list batman robin -e -f json", "Two clusters with everything that is known, for a program."),
+                new CommandExample("list", "List the cluster named in the configuration file."),
+                new CommandExample("list -W", "Refresh the list every 2 seconds."),
+                new CommandExample("list batman robin -e -f json", "List two clusters with all columns, as JSON."),
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop) =>
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
         Watching.RunAsync(
-            ctl,
+            context,
             Watching.Interval(args),
             args.All(CommonOptions.Clusters),
             args.Has(Timestamp),
@@ -61,8 +61,8 @@ internal sealed class ListCommand : CtlCommand
                     name,
                     OutputFormats.Parse(args.Text(CommonOptions.Format)),
                     args.Has(Extended),
-                    Colour.IsWanted(ctl.Terminal, ctl.Variable)
+                    Colour.IsWanted(context.Terminal, context.Variable)
                 ),
-            stop
+            cancellationToken
         );
 }

@@ -8,31 +8,36 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>Switching maintenance mode on and off (cli.md 7.12).</summary>
+/// <summary>Implements <c>pause</c> and <c>resume</c>, which turn maintenance mode on and off.</summary>
 internal static class MaintenanceMode
 {
     public static readonly OptionSpec Wait = new(
         ["--wait"],
         OptionKind.Flag,
-        "Wait until all members have taken notice."
+        "Wait until all members have applied the change."
     );
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    public static async Task SwitchAsync(CtlContext ctl, ParsedArguments args, bool pause, CancellationToken stop)
+    public static async Task SwitchAsync(
+        CtlContext context,
+        ParsedArguments args,
+        bool pause,
+        CancellationToken cancellationToken
+    )
     {
-        var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
+        var name = context.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
         if (ClusterConfig.Of(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
         {
             throw new CtlException(pause ? "Cluster is already paused" : "Cluster is not paused");
         }
 
-        var answer = await SendAsync(ctl, cluster, pause, stop);
+        var answer = await SendAsync(context, cluster, pause, cancellationToken);
         if (answer.Code != 200)
         {
-            ctl.Terminal.Line(
+            context.Terminal.Line(
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"Failed: {Verb(pause)} cluster management status code={answer.Code}, ({answer.Body})"
@@ -41,36 +46,43 @@ internal static class MaintenanceMode
         }
         else if (args.Has(Wait))
         {
-            await AwaitAsync(ctl, store, cluster, pause, stop);
+            await AwaitAsync(context, dcs, cluster, pause, cancellationToken);
         }
         else
         {
-            ReportSuccess(ctl, pause);
+            ReportSuccess(context, pause);
         }
     }
 
-    /// <summary>Any member can write the setting, so the first one that answers is enough.</summary>
+    /// <summary>Sends the change to the first member that responds. Any member can write the setting.</summary>
     private static async Task<ApiAnswer.Answered> SendAsync(
-        CtlContext ctl,
+        CtlContext context,
         ClusterState cluster,
         bool pause,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
             // Patroni resumes by removing the key, not by storing false.
             var body = new JsonObject { ["pause"] = pause ? JsonValue.Create(true) : null };
-            var answer = await ctl.Api.SendAsync(HttpMethod.Patch, member, "config", body, MemberApi.Promptly, stop);
+            var answer = await context.Api.SendAsync(
+                HttpMethod.Patch,
+                member,
+                "config",
+                body,
+                MemberApi.Promptly,
+                cancellationToken
+            );
             switch (answer)
             {
                 case ApiAnswer.Answered answered:
                     return answered;
                 case ApiAnswer.Unreachable(var why):
-                    ctl.Log.Warning($"Member {member.Name} is not accessible: {why}");
+                    context.Log.Warning($"Member {member.Name} is not accessible: {why}");
                     break;
                 case ApiAnswer.Silent silent:
-                    ctl.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
+                    context.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
                     break;
             }
         }
@@ -79,22 +91,22 @@ internal static class MaintenanceMode
     }
 
     private static async Task AwaitAsync(
-        CtlContext ctl,
-        IClusterStore store,
+        CtlContext context,
+        IClusterStore dcs,
         ClusterState before,
         bool pause,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        ctl.Terminal.Line($"'{Verb(pause)}' request sent, waiting until it is recognized by all nodes");
-        await ctl.Terminal.Out.FlushAsync(stop);
+        context.Terminal.Line($"'{Verb(pause)}' request sent, waiting until it is recognized by all nodes");
+        await context.Terminal.Out.FlushAsync(cancellationToken);
 
-        // The agents publish the flag in their next cycle. One more second is for the last one's write.
+        // Each agent publishes the flag within loop_wait. Allow one more second for the last write.
         var loopWait = ClusterConfig.Of(before).LoopWaitSeconds;
         string[] remaining = [];
         for (var second = 0; second <= loopWait; second++)
         {
-            var cluster = await store.ReadAsync(stop);
+            var cluster = await dcs.ReadAsync(cancellationToken);
             remaining =
             [
                 .. cluster
@@ -103,14 +115,14 @@ internal static class MaintenanceMode
             ];
             if (remaining.Length == 0)
             {
-                ReportSuccess(ctl, pause);
+                ReportSuccess(context, pause);
                 return;
             }
 
-            await Task.Delay(PollInterval, ctl.Clock, stop);
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
         }
 
-        ctl.Terminal.Line(
+        context.Terminal.Line(
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"{string.Join(", ", remaining)} members didn't recognized pause state after {loopWait} seconds"
@@ -118,8 +130,8 @@ internal static class MaintenanceMode
         );
     }
 
-    private static void ReportSuccess(CtlContext ctl, bool pause) =>
-        ctl.Terminal.Line($"Success: cluster management is {(pause ? "paused" : "resumed")}");
+    private static void ReportSuccess(CtlContext context, bool pause) =>
+        context.Terminal.Line($"Success: cluster management is {(pause ? "paused" : "resumed")}");
 
     private static string Verb(bool pause) => pause ? "pause" : "resume";
 }

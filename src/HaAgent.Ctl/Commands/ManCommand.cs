@@ -3,18 +3,18 @@ using HaAgent.Ctl.Manual;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>man</c>: the manual page, for <c>man -l -</c> or a file.</summary>
+/// <summary><c>man</c>: prints the manual page in roff format.</summary>
 internal sealed class ManCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
         new("man", "Print the manual page.", [], [CommonOptions.Help])
         {
             Topic = CommandTopic.Tool,
-            Examples = [new("man | man -l -", "Read it.")],
+            Examples = [new CommandExample("man | man -l -", "Display the manual page.")],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop) =>
-        ctl.Terminal.Out.WriteAsync(
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
+        context.Terminal.Out.WriteAsync(
             ManPage.Render(CommonOptions.Global, [.. CommandTable.All.Select(command => command.Spec)])
         );
 }

@@ -2,7 +2,7 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>pause</c>: automatic failover stops; the operator decides.</summary>
+/// <summary><c>pause</c>: turns on maintenance mode, which disables automatic failover.</summary>
 internal sealed class PauseCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
@@ -16,12 +16,15 @@ internal sealed class PauseCommand : CtlCommand
             Topic = CommandTopic.Lead,
             Details =
             [
-                "While paused, nobody is promoted or fenced by the agents: the operator decides. Do what you have to, "
-                    + "then resume.",
+                "While the cluster is paused (maintenance mode), the agents do not promote or fence any server "
+                    + "automatically. Run resume when the maintenance is finished.",
             ],
-            Examples = [new("pause batman --wait", "Go on when all members have taken notice.")],
+            Examples =
+            [
+                new CommandExample("pause batman --wait", "Pause, and wait until all members have applied the change."),
+            ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop) =>
-        MaintenanceMode.SwitchAsync(ctl, args, pause: true, stop);
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
+        MaintenanceMode.SwitchAsync(context, args, pause: true, cancellationToken);
 }

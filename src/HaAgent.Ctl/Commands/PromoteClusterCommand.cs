@@ -2,7 +2,7 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>promote-cluster</c>: a standby cluster takes writes of its own.</summary>
+/// <summary><c>promote-cluster</c>: turns a standby cluster into an independent cluster that accepts writes.</summary>
 internal sealed class PromoteClusterCommand : CtlCommand
 {
     public static readonly OptionSpec AcceptDataLoss = new(
@@ -14,7 +14,7 @@ internal sealed class PromoteClusterCommand : CtlCommand
     public override CommandSpec Spec { get; } =
         new(
             "promote-cluster",
-            "Make a standby cluster independent.",
+            "Promote a standby cluster so that it accepts writes.",
             [CommonOptions.OptionalCluster],
             [AcceptDataLoss, CommonOptions.Force, CommonOptions.Help]
         )
@@ -23,17 +23,20 @@ internal sealed class PromoteClusterCommand : CtlCommand
             Details =
             [
                 "The standby leader becomes a primary. Demote the source cluster first, or shut it down cleanly.",
-                "The command changes nothing and exits with 1 if the source still accepts writes, has WAL that does not "
-                    + "arrive, or is unreachable without a clean shutdown. --accept-data-loss skips this check. --force "
-                    + "only skips the confirmation.",
+                "The command changes nothing and exits with status 1 if the source still accepts writes, has WAL that "
+                    + "the standby leader cannot receive, or is unreachable and was not shut down cleanly. "
+                    + "--accept-data-loss skips this check. --force only skips the confirmation.",
             ],
             Examples =
             [
-                new("promote-cluster batman", "Take over from a demoted cluster."),
-                new("promote-cluster batman --accept-data-loss", "Take over from a cluster that is lost."),
+                new CommandExample("promote-cluster batman", "Promote after the source cluster was demoted."),
+                new CommandExample(
+                    "promote-cluster batman --accept-data-loss",
+                    "Promote after the source cluster was lost."
+                ),
             ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop) =>
-        new ClusterRoleChange(ctl, "promote", "primary").RunAsync(args, standby: null, stop);
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
+        new ClusterRoleChange(context, "promote", "primary").RunAsync(args, standby: null, cancellationToken);
 }

@@ -4,47 +4,51 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>Asks the standby leader whether it has every commit of the source, before it is promoted.</summary>
+/// <summary>
+/// Verifies before a promotion that the standby leader has received every commit of the source cluster.
+/// </summary>
 internal static class PromotionLossCheck
 {
-    /// <exception cref="CtlException">Commits may be lost, or the leader cannot tell.</exception>
+    /// <summary>Asks the standby leader to run the check.</summary>
+    /// <exception cref="CtlException">Commits may be lost, or the check could not be completed.</exception>
     public static async Task RequireNoLossAsync(
-        CtlContext ctl,
-        IClusterStore store,
+        CtlContext context,
+        IClusterStore dcs,
         Member leader,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        // The leader receives missing WAL first, for as long as that makes progress.
-        var answer = await ctl.Api.SendAsync(
+        // This request can take long: the leader first fetches missing WAL, as long as it makes progress.
+        var answer = await context.Api.SendAsync(
             HttpMethod.Post,
             leader,
             "check-promotion",
             body: null,
             MemberApi.Patiently,
-            stop
+            cancellationToken
         );
         if (answer is not ApiAnswer.Answered { Code: 200 })
         {
-            throw Refusal(Explain(ctl, leader, answer));
+            throw Refusal(Explain(context, leader, answer));
         }
 
-        var cluster = await store.ReadAsync(stop);
+        var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.LeaderName != leader.Name)
         {
             throw Refusal($"{leader.Name} lost the leader lock during the check.\nTry again.");
         }
     }
 
-    private static string Explain(CtlContext ctl, Member leader, ApiAnswer answer) =>
+    private static string Explain(CtlContext context, Member leader, ApiAnswer answer) =>
         answer switch
         {
             ApiAnswer.Answered(412, var reason) =>
-                $"{reason}.\nDemote the source cluster ({ctl.Program} demote-cluster) or shut it down cleanly, "
+                $"{reason}.\nDemote the source cluster ({context.Program} demote-cluster) or shut it down cleanly, "
                     + "let its WAL arrive here, and try again.",
-            ApiAnswer.Answered { Code: 501 } =>
-                $"the standby leader {leader.Name} cannot check for missing commits. It runs Patroni or an older agent.\n"
-                    + "Switch over to a member that runs HaAgent, or compare the WAL positions of both clusters yourself.",
+            ApiAnswer.Answered { Code: 501 } => $"the standby leader {leader.Name} cannot check for missing commits. "
+                + "It runs Patroni or an older agent.\n"
+                + "Switch over to a member that runs HaAgent, "
+                + "or compare the WAL positions of both clusters yourself.",
             ApiAnswer.Answered(var code, var text) => CheckFailed(
                 leader,
                 FormattableString.Invariant($"status code={code}, ({text})")

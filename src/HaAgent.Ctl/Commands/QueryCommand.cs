@@ -6,7 +6,7 @@ using HaAgent.Ctl.Sql;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>query</c>: runs SQL on a member's server (cli.md 7.3).</summary>
+/// <summary><c>query</c>: runs SQL on a member's PostgreSQL server.</summary>
 internal sealed class QueryCommand : CtlCommand
 {
     private static readonly OptionSpec Format = new(
@@ -19,13 +19,13 @@ internal sealed class QueryCommand : CtlCommand
     private static readonly OptionSpec File = new(
         ["--file", "-f"],
         OptionKind.Text,
-        "A file with the SQL to run; - is stdin.",
+        "Read the SQL from this file. Use - for stdin.",
         "FILE"
     );
 
     private static readonly OptionSpec Command = new(["--command", "-c"], OptionKind.Text, "The SQL to run.", "SQL");
 
-    private static readonly OptionSpec Password = new(["--password"], OptionKind.Flag, "Ask for the password.");
+    private static readonly OptionSpec Password = new(["--password"], OptionKind.Flag, "Prompt for the password.");
 
     private static readonly OptionSpec User = new(
         ["--username", "-U"],
@@ -44,13 +44,13 @@ internal sealed class QueryCommand : CtlCommand
     private static readonly OptionSpec Delimiter = new(
         ["--delimiter"],
         OptionKind.Text,
-        "Stands between the columns of tsv."
+        "Column delimiter for the tsv format."
     );
 
     public override CommandSpec Spec { get; } =
         new(
             "query",
-            "Run SQL on a member, by default on the leader.",
+            "Run SQL on a member (default: the leader).",
             [CommonOptions.OptionalCluster],
             [
                 CommonOptions.Group,
@@ -72,17 +72,21 @@ internal sealed class QueryCommand : CtlCommand
             Topic = CommandTopic.Look,
             Details =
             [
-                "Variables such as PGUSER, PGPASSWORD and PGSSLMODE count, and so does the password file. Address and "
-                    + "port are the member's. The exit code is 0 also when the statement fails: look at the output.",
+                "The command connects to the member's host and port. It honors environment variables such as PGUSER, "
+                    + "PGPASSWORD and PGSSLMODE, and the password file. The exit status is 0 even if the statement "
+                    + "fails, so check the output.",
             ],
             Examples =
             [
-                new("query batman -U postgres -c \"select now()\"", "On the leader."),
-                new("query batman -r replica -U postgres --format json -f report.sql", "The file on a replica."),
+                new CommandExample("query batman -U postgres -c \"select now()\"", "Run a statement on the leader."),
+                new CommandExample(
+                    "query batman -r replica -U postgres --format json -f report.sql",
+                    "Run a file on a replica."
+                ),
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var (role, member) = Wanted(args);
         if (args.Has(File) == args.Has(Command))
@@ -94,37 +98,39 @@ internal sealed class QueryCommand : CtlCommand
             );
         }
 
-        var password = args.Has(Password) ? await ctl.Prompts.AskSecretAsync("Password", stop) : null;
-        await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop);
-        var sql = args.Text(Command) ?? await OperatorFile.ReadAsync(ctl, args.Text(File)!, stop);
+        var password = args.Has(Password) ? await context.Prompts.AskSecretAsync("Password", cancellationToken) : null;
+        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        var cluster = await dcs.ReadAsync(cancellationToken);
+        var sql = args.Text(Command) ?? await OperatorFile.ReadAsync(context, args.Text(File)!, cancellationToken);
         var target = Target(args, cluster, role, member, password);
 
         var interval = Watching.Interval(args);
         while (true)
         {
-            var answer = target is null ? new SqlAnswer.OtherRole() : await ctl.Sql.QueryAsync(target, sql, stop);
+            var answer = target is null
+                ? new SqlAnswer.OtherRole()
+                : await context.Sql.QueryAsync(target, sql, cancellationToken);
             var output = new QueryOutput(OutputFormats.ParseLeniently(args.Text(Format)), args.Text(Delimiter) ?? "\t");
-            ctl.Terminal.Out.Write(
-                answer switch
-                {
-                    SqlAnswer.Rows rows => output.Render(rows),
-                    SqlAnswer.OtherRole => output.RenderFailure(ctl.Timestamp(), NoConnection(role, member)),
-                    SqlAnswer.Failed(var why) => output.RenderFailure(ctl.Timestamp(), $"ERROR, SQLSTATE: {why}"),
-                    _ => throw new System.Diagnostics.UnreachableException(),
-                }
-            );
+            var text = answer switch
+            {
+                SqlAnswer.Rows rows => output.Render(rows),
+                SqlAnswer.OtherRole => output.RenderFailure(context.Timestamp(), NoConnection(role, member)),
+                SqlAnswer.Failed(var why) => output.RenderFailure(context.Timestamp(), $"ERROR, SQLSTATE: {why}"),
+                _ => throw new System.Diagnostics.UnreachableException(),
+            };
+            context.Terminal.Out.Write(text);
             if (interval is not { } pause)
             {
                 return;
             }
 
-            await ctl.Terminal.Out.FlushAsync(stop);
-            await Task.Delay(pause, ctl.Clock, stop);
+            await context.Terminal.Out.FlushAsync(cancellationToken);
+            await Task.Delay(pause, context.Clock, cancellationToken);
         }
     }
 
-    /// <exception cref="CtlException">Both were given.</exception>
+    /// <summary>Returns the requested role or member. The default is the leader.</summary>
+    /// <exception cref="CtlException">Both <c>--role</c> and <c>--member</c> were given.</exception>
     private static (string? Role, string? Member) Wanted(ParsedArguments args)
     {
         var (role, member) = MemberSelection.RoleOrMember(args);
@@ -136,7 +142,7 @@ internal sealed class QueryCommand : CtlCommand
             ? $"No connection to role '{role}' is available"
             : $"No connection to member {member} is available";
 
-    /// <returns>Null: no such member, or one without an address.</returns>
+    /// <summary>Returns the connection parameters, or null if no member matches or the member has no address.</summary>
     private static SqlTarget? Target(
         ParsedArguments args,
         ClusterState cluster,
@@ -148,10 +154,20 @@ internal sealed class QueryCommand : CtlCommand
         var chosen = MemberSelection.Candidates(cluster, role, member).FirstOrDefault();
         return chosen is null || MemberAddress.Of(chosen) is not { } address
             ? null
-            : new(address.Host, address.Port, args.Text(User), password, args.Text(Database), InRecovery(role));
+            : new SqlTarget(
+                address.Host,
+                address.Port,
+                args.Text(User),
+                password,
+                args.Text(Database),
+                InRecovery(role)
+            );
     }
 
-    /// <summary>The member's record may be out of date, so the server itself is asked for its role.</summary>
+    /// <summary>
+    /// Returns the result that <c>pg_is_in_recovery()</c> must have for the role, or null if either is acceptable. The
+    /// server is checked because the member key may be out of date.
+    /// </summary>
     private static bool? InRecovery(string? role) =>
         role switch
         {

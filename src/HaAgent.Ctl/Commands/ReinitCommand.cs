@@ -8,7 +8,7 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>reinit</c>: replicas remove their data and make a new copy (cli.md 7.9).</summary>
+/// <summary><c>reinit</c>: makes replicas delete their data directory and take a new base backup.</summary>
 internal sealed class ReinitCommand : CtlCommand
 {
     private const string Action = "reinitialize";
@@ -17,19 +17,19 @@ internal sealed class ReinitCommand : CtlCommand
     private static readonly OptionSpec FromLeader = new(
         ["--from-leader"],
         OptionKind.Flag,
-        "Copy from the leader with pg_basebackup, whatever the configured methods are."
+        "Use pg_basebackup from the leader instead of the configured replica creation methods."
     );
 
     private static readonly OptionSpec Wait = new(
         ["--wait"],
         OptionKind.Flag,
-        "Wait until the members have been copied."
+        "Wait until the reinitialization has finished."
     );
 
     public override CommandSpec Spec { get; } =
         new(
             "reinit",
-            "Make replicas remove their data and copy the leader's.",
+            "Reinitialize replicas from a new base backup.",
             [CommonOptions.Cluster, CommonOptions.Members],
             [CommonOptions.Group, CommonOptions.Force, FromLeader, Wait, CommonOptions.Help]
         )
@@ -37,24 +37,28 @@ internal sealed class ReinitCommand : CtlCommand
             Topic = CommandTopic.Servers,
             Details =
             [
-                "For replicas that cannot follow any more. Their data directory is emptied and made anew. Without a "
-                    + "name it asks for one; with --force and without a name it does nothing.",
+                "Use this command for a replica that can no longer follow the leader. Its data directory is deleted "
+                    + "and recreated. Without a member name, the command prompts for one; with --force and no member "
+                    + "name, it does nothing.",
             ],
-            Examples = [new("reinit batman n2 --wait", "Copy n2 anew, and wait for it.")],
+            Examples =
+            [
+                new CommandExample("reinit batman n2 --wait", "Reinitialize n2 and wait until it has finished."),
+            ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
-        var members = await ChooseAsync(args, ctl, cluster, name, stop);
+        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
+        var members = await ChooseAsync(args, context, cluster, name, cancellationToken);
 
-        var report = new ActionReport(ctl);
+        var report = new ActionReport(context);
         var started = new List<Member>();
         foreach (var member in members)
         {
-            if (await StartAsync(args, ctl, report, member, stop))
+            if (await StartAsync(args, context, report, member, cancellationToken))
             {
                 started.Add(member);
             }
@@ -62,7 +66,7 @@ internal sealed class ReinitCommand : CtlCommand
 
         if (args.Has(Wait))
         {
-            await AwaitAsync(ctl, started, stop);
+            await AwaitAsync(context, started, cancellationToken);
         }
 
         report.End();
@@ -70,64 +74,82 @@ internal sealed class ReinitCommand : CtlCommand
 
     private static async Task<Member[]> ChooseAsync(
         ParsedArguments args,
-        CtlContext ctl,
+        CtlContext context,
         ClusterState cluster,
         string name,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var force = args.Has(CommonOptions.Force);
         var names = args.All(CommonOptions.Members);
-        var members = MemberSelection.Choose(ctl, cluster, name, new("replica", names, IsRoleFixed: true));
+        var members = MemberSelection.Choose(
+            context,
+            cluster,
+            name,
+            new MembersAsked("replica", names, IsRoleFixed: true)
+        );
         if (names.Length == 0)
         {
-            // This removes data. It must not happen to all members because somebody forgot a name.
-            members = force ? [] : [await AskAsync(ctl, members, stop)];
+            // Unlike the other commands, do not default to all members, because reinitialization deletes data.
+            members = force ? [] : [await AskAsync(context, members, cancellationToken)];
         }
 
         if (!force)
         {
-            await MemberSelection.ConfirmAsync(ctl, Action, members, stop);
+            await MemberSelection.ConfirmAsync(context, Action, members, cancellationToken);
         }
 
         return members;
     }
 
-    private static async Task<Member> AskAsync(CtlContext ctl, Member[] members, CancellationToken stop)
+    private static async Task<Member> AskAsync(
+        CtlContext context,
+        Member[] members,
+        CancellationToken cancellationToken
+    )
     {
-        var answer = await ctl.Prompts.AskAsync(
+        var answer = await context.Prompts.AskAsync(
             $"Which member do you want to reinitialize [{MemberSelection.Names(members)}]?",
-            "",
-            stop
+            whenEmpty: "",
+            cancellationToken
         );
         return Array.Find(members, member => member.Name.Value == answer)
             ?? throw new CtlException($"{answer} is not a member of cluster");
     }
 
-    /// <returns>Is it under way?</returns>
+    /// <summary>Requests the reinitialization of one member and returns whether it has started.</summary>
     private static async Task<bool> StartAsync(
         ParsedArguments args,
-        CtlContext ctl,
+        CtlContext context,
         ActionReport report,
         Member member,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var force = args.Has(CommonOptions.Force);
         while (true)
         {
             var body = new JsonObject { ["force"] = force, ["from_leader"] = args.Has(FromLeader) };
-            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, Action, body, MemberApi.Promptly, stop);
+            var answer = await context.Api.SendAsync(
+                HttpMethod.Post,
+                member,
+                Action,
+                body,
+                MemberApi.Promptly,
+                cancellationToken
+            );
             if (report.Tell(member, Action, answer))
             {
                 return true;
             }
 
+            var canCancel = !force && IsAlreadyInProgress(answer);
             if (
-                force
-                || answer is not ApiAnswer.Answered refused
-                || !refused.Body.EndsWith(" already in progress", StringComparison.Ordinal)
-                || !await ctl.Prompts.ConfirmAsync("Do you want to cancel it and reinitialize anyway?", stop)
+                !canCancel
+                || !await context.Prompts.ConfirmAsync(
+                    "Do you want to cancel it and reinitialize anyway?",
+                    cancellationToken
+                )
             )
             {
                 return false;
@@ -137,34 +159,52 @@ internal sealed class ReinitCommand : CtlCommand
         }
     }
 
-    /// <summary>Also waits for a member that does not answer, because that may be the one that is being copied.</summary>
-    private static async Task AwaitAsync(CtlContext ctl, List<Member> waitingFor, CancellationToken stop)
+    private static bool IsAlreadyInProgress(ApiAnswer answer) =>
+        answer is ApiAnswer.Answered refused && refused.Body.EndsWith(" already in progress", StringComparison.Ordinal);
+
+    /// <summary>Polls until all members have finished. An unresponsive member counts as still in progress.</summary>
+    private static async Task AwaitAsync(
+        CtlContext context,
+        List<Member> waitingFor,
+        CancellationToken cancellationToken
+    )
     {
         var shown = 0;
         while (waitingFor.Count > 0)
         {
             if (waitingFor.Count != shown)
             {
-                ctl.Terminal.Line($"Waiting for reinitialize to complete on: {MemberSelection.Names(waitingFor)}");
-                await ctl.Terminal.Out.FlushAsync(stop);
+                context.Terminal.Line($"Waiting for reinitialize to complete on: {MemberSelection.Names(waitingFor)}");
+                await context.Terminal.Out.FlushAsync(cancellationToken);
                 shown = waitingFor.Count;
             }
 
-            await Task.Delay(PollInterval, ctl.Clock, stop);
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
             foreach (var member in waitingFor.ToArray())
             {
-                if (await HasEndedAsync(ctl, member, stop))
+                if (await HasEndedAsync(context, member, cancellationToken))
                 {
-                    ctl.Terminal.Line($"Reinitialize is completed on: {member.Name}");
+                    context.Terminal.Line($"Reinitialize is completed on: {member.Name}");
                     waitingFor.Remove(member);
                 }
             }
         }
     }
 
-    private static async Task<bool> HasEndedAsync(CtlContext ctl, Member member, CancellationToken stop)
+    private static async Task<bool> HasEndedAsync(
+        CtlContext context,
+        Member member,
+        CancellationToken cancellationToken
+    )
     {
-        var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop);
+        var answer = await context.Api.SendAsync(
+            HttpMethod.Get,
+            member,
+            "patroni",
+            body: null,
+            MemberApi.Promptly,
+            cancellationToken
+        );
         return answer is ApiAnswer.Answered(_, var body)
             && ValueParsers.Text(StoredJson.Object(body)["state"]) is { } state
             && state != "creating replica";

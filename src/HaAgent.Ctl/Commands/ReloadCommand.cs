@@ -6,13 +6,13 @@ using HaAgent.Ctl.Rest;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>reload</c>: members read their local configuration again.</summary>
+/// <summary><c>reload</c>: makes members reload their local configuration.</summary>
 internal sealed class ReloadCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
         new(
             "reload",
-            "Make members read their local configuration again.",
+            "Reload the local configuration of members.",
             [CommonOptions.Cluster, CommonOptions.Members],
             [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Help]
         )
@@ -20,34 +20,34 @@ internal sealed class ReloadCommand : CtlCommand
             Topic = CommandTopic.Servers,
             Details =
             [
-                "Members look at their file again within loop_wait. What only a restart of PostgreSQL can change is "
-                    + "then shown by list.",
+                "Each member rereads its configuration file within loop_wait seconds. The list command then shows "
+                    + "any changes that require a restart of PostgreSQL.",
             ],
-            Examples = [new("reload batman n1", "One member.")],
+            Examples = [new CommandExample("reload batman n1", "Reload only n1.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
-        var members = MemberSelection.Choose(ctl, cluster, name, MembersAsked.By(args));
+        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
+        var members = MemberSelection.Choose(context, cluster, name, MembersAsked.By(args));
         if (!args.Has(CommonOptions.Force))
         {
-            await MemberSelection.ConfirmAsync(ctl, "reload", members, stop);
+            await MemberSelection.ConfirmAsync(context, "reload", members, cancellationToken);
         }
 
         var within = ClusterConfig.Of(cluster).LoopWaitSeconds;
-        var report = new ActionReport(ctl);
+        var report = new ActionReport(context);
         foreach (var member in members)
         {
-            var answer = await ctl.Api.SendAsync(
+            var answer = await context.Api.SendAsync(
                 HttpMethod.Post,
                 member,
                 "reload",
                 body: null,
                 MemberApi.Promptly,
-                stop
+                cancellationToken
             );
             report.Tell(member, "reload", answer, Meaning(member, answer, within));
         }

@@ -5,7 +5,7 @@ using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>remove</c>: deletes a cluster from the store (cli.md 7.10). No option skips the questions.</summary>
+/// <summary><c>remove</c>: deletes a cluster from the DCS. The confirmations cannot be skipped.</summary>
 internal sealed class RemoveCommand : CtlCommand
 {
     private const string Awareness = "Yes I am aware";
@@ -13,7 +13,7 @@ internal sealed class RemoveCommand : CtlCommand
     public override CommandSpec Spec { get; } =
         new(
             "remove",
-            "Delete all that the DCS holds of a cluster.",
+            "Delete all keys of a cluster from the DCS.",
             [CommonOptions.Cluster],
             [CommonOptions.Group, CommonOptions.Format, CommonOptions.Help]
         )
@@ -21,61 +21,64 @@ internal sealed class RemoveCommand : CtlCommand
             Topic = CommandTopic.Settings,
             Details =
             [
-                "Servers and their data stay; configuration, history and the names of members go. Agents that still "
-                    + "run would begin to write again: stop them first. There is no option that answers the questions.",
+                "The command deletes the dynamic configuration, the history and the member keys. It does not touch "
+                    + "PostgreSQL or its data. Stop the agents first, or they will recreate the keys. The "
+                    + "confirmations cannot be skipped.",
             ],
-            Examples = [new("remove batman", "After three questions.")],
+            Examples = [new CommandExample("remove batman", "Remove the cluster after up to three confirmations.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
-        ctl.Terminal.Out.Write(MemberTable.Render(cluster, name, OutputFormats.Parse(args.Text(CommonOptions.Format))));
+        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
+        context.Terminal.Out.Write(
+            MemberTable.Render(cluster, name, OutputFormats.Parse(args.Text(CommonOptions.Format)))
+        );
 
         await DemandAsync(
-            ctl,
+            context,
             "Please confirm the cluster name to remove",
             name,
             "Cluster names specified do not match",
-            stop
+            cancellationToken
         );
         await DemandAsync(
-            ctl,
+            context,
             $"You are about to remove all information in DCS for {name}, please type: \"{Awareness}\"",
             Awareness,
             $"You did not exactly type \"{Awareness}\"",
-            stop
+            cancellationToken
         );
         if (!cluster.LeaderName.IsNobody)
         {
             await DemandAsync(
-                ctl,
+                context,
                 "This cluster currently is healthy. Please specify the leader name to continue",
                 cluster.LeaderName.Value,
                 "You did not specify the current leader of the cluster",
-                stop
+                cancellationToken
             );
         }
 
-        if (await store.DeleteAsync(stop) != WriteOutcome.Written)
+        if (await dcs.DeleteAsync(cancellationToken) != WriteOutcome.Written)
         {
             throw new CtlException(
-                $"The store did not confirm that {name} is removed: see the list command, then try again."
+                $"The DCS did not confirm that {name} was removed: see the list command, then try again."
             );
         }
     }
 
     private static async Task DemandAsync(
-        CtlContext ctl,
+        CtlContext context,
         string text,
         string expected,
         string otherwise,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        if (await ctl.Prompts.AskAsync(text, whenEmpty: null, stop) != expected)
+        if (await context.Prompts.AskAsync(text, whenEmpty: null, cancellationToken) != expected)
         {
             throw new CtlException(otherwise);
         }

@@ -8,7 +8,7 @@ using HaAgent.Ctl.Rest;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>restart</c>: members restart their PostgreSQL, now or at a given time (cli.md 7.8).</summary>
+/// <summary><c>restart</c>: restarts PostgreSQL on members, immediately or at a scheduled time.</summary>
 internal sealed class RestartCommand : CtlCommand
 {
     private static readonly OptionSpec Any = new(
@@ -20,34 +20,34 @@ internal sealed class RestartCommand : CtlCommand
     private static readonly OptionSpec Scheduled = new(
         ["--scheduled"],
         OptionKind.Text,
-        "When, in an unambiguous format (e.g. ISO 8601); or now.",
+        "Time of the restart in an unambiguous format (e.g. ISO 8601), or now.",
         "TIME"
     );
 
     private static readonly OptionSpec PgVersion = new(
         ["--pg-version"],
         OptionKind.Text,
-        "Restart only where PostgreSQL is older than this, e.g. 16.5.",
+        "Restart only members whose PostgreSQL version is older than this, e.g. 16.5.",
         "VERSION"
     );
 
     private static readonly OptionSpec Pending = new(
         ["--pending"],
         OptionKind.Flag,
-        "Restart only where a changed setting waits for a restart."
+        "Restart only members with a pending restart."
     );
 
     private static readonly OptionSpec Timeout = new(
         ["--timeout"],
         OptionKind.Text,
-        "Fail a restart over to another member when it takes longer, e.g. 30s.",
+        "Fail over to another member if the restart takes longer than this, e.g. 30s.",
         "TIME"
     );
 
     public override CommandSpec Spec { get; } =
         new(
             "restart",
-            "Restart PostgreSQL on members, now or at a given time.",
+            "Restart PostgreSQL on members, now or at a scheduled time.",
             [CommonOptions.Cluster, CommonOptions.Members],
             [
                 CommonOptions.Group,
@@ -65,35 +65,45 @@ internal sealed class RestartCommand : CtlCommand
             Topic = CommandTopic.Servers,
             Details =
             [
-                "What is not given is asked for: the time, and a version that the server must be older than. A "
-                    + "scheduled restart is kept by the member's agent and shown by list; flush takes it back.",
-                "The exit code is 0 also when a member refuses: look for \"Success\".",
+                "The command prompts for the time and the version limit unless they are given as options. The "
+                    + "member's agent stores a scheduled restart. Use list to show it and flush to cancel it.",
+                "The exit status is 0 even if a member refuses, so check the output for \"Success\".",
             ],
             Examples =
             [
-                new("restart batman --pending", "Only where a changed setting waits for it."),
-                new("restart batman -r replica --any --force", "One of the replicas, now."),
-                new("restart batman n1 --scheduled 2030-01-01T03:00", "n1, at night, by local time."),
+                new CommandExample("restart batman --pending", "Restart the members that have a pending restart."),
+                new CommandExample(
+                    "restart batman -r replica --any --force",
+                    "Restart one random replica immediately."
+                ),
+                new CommandExample(
+                    "restart batman n1 --scheduled 2030-01-01T03:00",
+                    "Schedule a restart of n1 at 03:00 local time."
+                ),
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var force = args.Has(CommonOptions.Force);
-        var name = args.One(CommonOptions.Cluster)!; // the parser has made sure of it
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
-        var members = MemberSelection.Choose(ctl, cluster, name, MembersAsked.By(args));
+        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
+        var members = MemberSelection.Choose(context, cluster, name, MembersAsked.By(args));
 
         var when = args.Text(Scheduled);
         if (when is null && !force)
         {
-            var example = ScheduleText.Example(ctl.Clock);
-            when = await ctl.Prompts.AskAsync($"When should the restart take place (e.g. {example}) ", "now", stop);
+            var example = ScheduleText.Example(context.Clock);
+            when = await context.Prompts.AskAsync(
+                $"When should the restart take place (e.g. {example}) ",
+                "now",
+                cancellationToken
+            );
         }
 
-        var at = ScheduleText.Parse(when, ctl.Clock);
-        members = Narrow(ctl, args, members, isNow: at is null);
+        var at = ScheduleText.Parse(when, context.Clock);
+        members = Narrow(context, args, members, isNow: at is null);
         if (members.Length == 0)
         {
             return;
@@ -101,27 +111,30 @@ internal sealed class RestartCommand : CtlCommand
 
         if (!force)
         {
-            await ConfirmAsync(ctl, members, at, args.Has(Pending), stop);
+            await ConfirmAsync(context, members, at, args.Has(Pending), cancellationToken);
         }
 
-        var request = await RequestAsync(ctl, args, at, stop);
+        var request = await RequestAsync(context, args, at, cancellationToken);
         if (at is not null && ClusterConfig.Of(cluster).IsPaused)
         {
             throw new CtlException("Can't schedule restart in the paused state");
         }
 
-        await SendAsync(ctl, members, request, isScheduled: at is not null, force, stop);
+        await SendAsync(context, members, request, isScheduled: at is not null, force, cancellationToken);
     }
 
-    /// <summary>For a scheduled restart, the members check at that time whether a restart is pending.</summary>
-    private static Member[] Narrow(CtlContext ctl, ParsedArguments args, Member[] members, bool isNow)
+    /// <summary>
+    /// Applies <c>--pending</c> and <c>--any</c>. For a scheduled restart, each member evaluates <c>--pending</c>
+    /// itself when the restart is due.
+    /// </summary>
+    private static Member[] Narrow(CtlContext context, ParsedArguments args, Member[] members, bool isNow)
     {
         if (args.Has(Pending) && isNow)
         {
             members = [.. members.Where(member => member.PendingRestart)];
             if (members.Length == 0)
             {
-                ctl.Log.Warning("None of these members waits for a restart: nothing to do");
+                context.Log.Warning("None of the selected members has a pending restart: nothing to do");
             }
         }
 
@@ -129,43 +142,44 @@ internal sealed class RestartCommand : CtlCommand
     }
 
     private static async Task ConfirmAsync(
-        CtlContext ctl,
+        CtlContext context,
         Member[] members,
         DateTimeOffset? at,
         bool pending,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         if (at is not { } time)
         {
-            await MemberSelection.ConfirmAsync(ctl, "restart", members, stop);
+            await MemberSelection.ConfirmAsync(context, "restart", members, cancellationToken);
             return;
         }
 
+        var names = MemberSelection.Names(members);
         var question = pending
-            ? "The nodes needing a restart will be identified at the scheduled time, and might be different from the ones showing "
-                + "pending restart right now. Is this fine?"
-            : $"Are you sure you want to schedule restart of members {MemberSelection.Names(members)} at {IsoTime.TextWithBlank(time)}?";
-        if (!await ctl.Prompts.ConfirmAsync(question, stop))
+            ? "The nodes needing a restart will be identified at the scheduled time, "
+                + "and might be different from the ones showing pending restart right now. Is this fine?"
+            : $"Are you sure you want to schedule restart of members {names} at {IsoTime.TextWithBlank(time)}?";
+        if (!await context.Prompts.ConfirmAsync(question, cancellationToken))
         {
             throw new CtlException("Aborted scheduled restart");
         }
     }
 
     private static async Task<JsonObject> RequestAsync(
-        CtlContext ctl,
+        CtlContext context,
         ParsedArguments args,
         DateTimeOffset? at,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var version = args.Text(PgVersion);
         if (version is null && !args.Has(CommonOptions.Force))
         {
-            version = await ctl.Prompts.AskAsync(
+            version = await context.Prompts.AskAsync(
                 "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ",
-                "",
-                stop
+                whenEmpty: "",
+                cancellationToken
             );
         }
 
@@ -195,33 +209,33 @@ internal sealed class RestartCommand : CtlCommand
     }
 
     private static async Task SendAsync(
-        CtlContext ctl,
+        CtlContext context,
         Member[] members,
         JsonObject request,
         bool isScheduled,
         bool force,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        var report = new ActionReport(ctl);
+        var report = new ActionReport(context);
         foreach (var member in members)
         {
-            // A member keeps only one schedule. With --force the new one replaces the old one.
+            // A member can have only one scheduled restart. With --force, the new one replaces the old one.
             if (isScheduled && force && ScheduledRestart.IsOn(member))
             {
-                await ScheduledRestart.DeleteAsync(ctl, report, member, silent: true, stop);
+                await ScheduledRestart.DeleteAsync(context, report, member, silent: true, cancellationToken);
             }
 
-            var answer = await ctl.Api.SendAsync(
+            var answer = await context.Api.SendAsync(
                 HttpMethod.Post,
                 member,
                 "restart",
                 request,
                 MemberApi.Patiently,
-                stop
+                cancellationToken
             );
             report.Tell(member, "restart", answer, Meaning(member, answer));
-            await ctl.Terminal.Out.FlushAsync(stop); // the next one may take minutes
+            await context.Terminal.Out.FlushAsync(cancellationToken); // the next restart may take minutes
         }
 
         report.End();

@@ -2,7 +2,7 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>resume</c>: automatic failover is on again.</summary>
+/// <summary><c>resume</c>: turns off maintenance mode, which enables automatic failover again.</summary>
 internal sealed class ResumeCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
@@ -14,10 +14,16 @@ internal sealed class ResumeCommand : CtlCommand
         )
         {
             Topic = CommandTopic.Lead,
-            Details = ["The opposite of pause."],
-            Examples = [new("resume batman --wait", "Go on when all members have taken notice.")],
+            Details = ["The command ends the maintenance mode that pause started."],
+            Examples =
+            [
+                new CommandExample(
+                    "resume batman --wait",
+                    "Resume, and wait until all members have applied the change."
+                ),
+            ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop) =>
-        MaintenanceMode.SwitchAsync(ctl, args, pause: false, stop);
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
+        MaintenanceMode.SwitchAsync(context, args, pause: false, cancellationToken);
 }

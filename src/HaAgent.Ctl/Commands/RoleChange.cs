@@ -12,26 +12,29 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>What <c>switchover</c> and <c>failover</c> have in common (cli.md 7.11).</summary>
+/// <summary>The steps that the <c>switchover</c> and <c>failover</c> commands share.</summary>
 internal sealed class RoleChange : IAsyncDisposable
 {
     public static readonly OptionSpec CandidateOption = new(
         ["--candidate"],
         OptionKind.Text,
-        "The name of the member that takes over.",
+        "Name of the member to promote.",
         "NAME"
     );
+
+    /// <summary>The number of fractional digits in the timestamps that <c>patronictl</c> prints here.</summary>
+    private const int TimestampDigits = 5;
 
     private readonly IClusterStore _store;
     private readonly string _action;
 
-    private RoleChange(CtlContext ctl, string action, string name, IClusterStore store, ClusterState cluster)
+    private RoleChange(CtlContext context, string action, string name, IClusterStore dcs, ClusterState cluster)
     {
-        Ctl = ctl;
+        Ctl = context;
         Name = name;
         Cluster = cluster;
         Config = ClusterConfig.Of(cluster);
-        _store = store;
+        _store = dcs;
         _action = action;
     }
 
@@ -40,36 +43,37 @@ internal sealed class RoleChange : IAsyncDisposable
     public ClusterState Cluster { get; }
     public ClusterConfig Config { get; }
 
-    /// <summary>The operator accepts a candidate without copies of the permanent logical slots.</summary>
+    /// <summary>Whether the operator accepts a candidate that lacks copies of the permanent logical slots.</summary>
     public bool AllowSlotLoss { get; set; }
 
-    /// <summary>Reads the cluster and shows it.</summary>
+    /// <summary>Reads the cluster from the DCS and prints the member table.</summary>
+    /// <param name="action"><c>switchover</c> or <c>failover</c>.</param>
     public static async Task<RoleChange> BeginAsync(
-        CtlContext ctl,
+        CtlContext context,
         string action,
         ParsedArguments args,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        var name = ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
-        var store = ctl.Open(name);
+        var name = context.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
+        var dcs = context.Open(name);
         try
         {
-            var cluster = await store.ReadAsync(stop);
-            ctl.Terminal.Line("Current cluster topology");
-            ctl.Terminal.Out.Write(MemberTable.Render(cluster, name));
-            return new(ctl, action, name, store, cluster);
+            var cluster = await dcs.ReadAsync(cancellationToken);
+            context.Terminal.Line("Current cluster topology");
+            context.Terminal.Out.Write(MemberTable.Render(cluster, name));
+            return new RoleChange(context, action, name, dcs, cluster);
         }
         catch
         {
-            await store.DisposeAsync();
+            await dcs.DisposeAsync();
             throw;
         }
     }
 
-    /// <returns>Null: none was named.</returns>
-    /// <exception cref="CtlException">Nobody could take over.</exception>
-    public async Task<string?> CandidateAsync(string? given, bool force, CancellationToken stop)
+    /// <summary>Returns the candidate, prompting for it if necessary, or null if the operator named none.</summary>
+    /// <exception cref="CtlException">No member is eligible.</exception>
+    public async Task<string?> CandidateAsync(string? given, bool force, CancellationToken cancellationToken)
     {
         var candidates = Candidates();
         if (candidates.Length == 0)
@@ -80,13 +84,14 @@ internal sealed class RoleChange : IAsyncDisposable
         if (given is null && !force)
         {
             var names = string.Join(", ", candidates.Select(name => $"'{name}'"));
-            given = await Ctl.Prompts.AskAsync($"Candidate [{names}]", "", stop);
+            given = await Ctl.Prompts.AskAsync($"Candidate [{names}]", whenEmpty: "", cancellationToken);
         }
 
         return string.IsNullOrEmpty(given) ? null : given;
     }
 
-    /// <exception cref="CtlException">The member cannot take over.</exception>
+    /// <summary>Verifies that the member is an eligible candidate.</summary>
+    /// <exception cref="CtlException">The member is unknown, ineligible or already the leader.</exception>
     public void CheckCandidate(string candidate)
     {
         if (!Candidates().Contains(candidate))
@@ -99,8 +104,11 @@ internal sealed class RoleChange : IAsyncDisposable
         }
     }
 
-    /// <summary>Repeats the leader's check, because a Patroni leader does not make it.</summary>
-    /// <param name="candidate">Null if none was named.</param>
+    /// <summary>
+    /// Verifies that no permanent logical slot would be lost. An HaAgent leader checks this too, but a Patroni leader
+    /// does not.
+    /// </summary>
+    /// <param name="candidate">Null if the operator named no candidate.</param>
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
     public void CheckSlots(string? candidate)
     {
@@ -116,22 +124,68 @@ internal sealed class RoleChange : IAsyncDisposable
         }
     }
 
-    /// <exception cref="CtlException">The operator said no.</exception>
-    public async Task ConfirmAsync(DateTimeOffset? at, CancellationToken stop)
+    /// <summary>Asks the operator for confirmation.</summary>
+    /// <exception cref="CtlException">The operator declined.</exception>
+    public async Task ConfirmAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
         var what = at is { } time
             ? $"schedule {_action} of cluster {Name} at {IsoTime.Text(time)}"
             : $"{_action} cluster {Name}";
         var demoting = Cluster.LeaderName.IsNobody ? "" : $", demoting current leader {Cluster.LeaderName}";
-        if (!await Ctl.Prompts.ConfirmAsync($"Are you sure you want to {what}{demoting}?", stop))
+        if (!await Ctl.Prompts.ConfirmAsync($"Are you sure you want to {what}{demoting}?", cancellationToken))
         {
             throw new CtlException(at is null ? $"Aborting {_action}" : $"Aborting scheduled {_action}");
         }
     }
 
-    /// <summary>Asks the leader or, without one, the candidate; falls back to the store when nobody can be reached.</summary>
-    /// <param name="leader">Only for a switchover.</param>
-    public async Task AskAsync(Member? leader, string? candidate, DateTimeOffset? at, CancellationToken stop)
+    /// <summary>
+    /// Sends the request to the leader, or to the candidate if there is no leader. If that member is unreachable, the
+    /// request is written to the DCS instead.
+    /// </summary>
+    /// <param name="leader">The current leader for a switchover; null for a failover.</param>
+    public async Task AskAsync(
+        Member? leader,
+        string? candidate,
+        DateTimeOffset? at,
+        CancellationToken cancellationToken
+    )
+    {
+        var body = BuildRequestBody(leader, candidate, at);
+        var member = Cluster.LeaderMember
+            ?? Cluster.Find(new NodeName(candidate ?? ""))
+            ?? throw new CtlException("This cluster has no leader");
+        switch (await PostAsync(member, body, cancellationToken))
+        {
+            case ApiAnswer.Answered { Code: 200 or 202 } accepted:
+                Ctl.Terminal.Line($"{Ctl.Timestamp(TimestampDigits)} {accepted.Body}");
+                Print(await _store.ReadAsync(cancellationToken));
+                break;
+            case ApiAnswer.Answered refused:
+                Ctl.Terminal.Line(DescribeRefusal(refused));
+                break;
+            case ApiAnswer.Silent timedOut:
+                // The member may be executing the request. A second request through the DCS could undo its result.
+                throw new CtlException(
+                    $"{Capitalized} result unknown, {member.Name} gave {timedOut.Why}: see the list command."
+                );
+            case ApiAnswer.Unreachable(var reason):
+                Ctl.Log.Warning($"Member {member.Name} is not accessible: {reason}");
+                await FallBackAsync(leader, candidate, at, cancellationToken);
+                break;
+        }
+    }
+
+    public ValueTask DisposeAsync() => _store.DisposeAsync();
+
+    private string Capitalized => char.ToUpperInvariant(_action[0]) + _action[1..];
+
+    /// <summary>
+    /// A member waits up to twice <c>loop_wait</c> (at least 20 s) for the result before it responds. The client waits
+    /// 30 s longer.
+    /// </summary>
+    private TimeSpan Patience => TimeSpan.FromSeconds((2 * Math.Max(10, Config.LoopWaitSeconds)) + 30);
+
+    private JsonObject BuildRequestBody(Member? leader, string? candidate, DateTimeOffset? at)
     {
         var body = new JsonObject { ["candidate"] = candidate };
         if (leader is not null)
@@ -149,53 +203,29 @@ internal sealed class RoleChange : IAsyncDisposable
             body[FailoverRecordWriter.AllowSlotLoss] = true;
         }
 
-        var member = Cluster.LeaderMember
-            ?? Cluster.Find(new(candidate ?? ""))
-            ?? throw new CtlException("This cluster has no leader");
-        var answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, _action, body, Patience, stop);
-        if (
-            answer is ApiAnswer.Answered { Code: 501 } old
-            && old.Body.Contains("Server does not support this operation", StringComparison.Ordinal)
-        )
-        {
-            answer = await Ctl.Api.SendAsync(HttpMethod.Post, member, "failover", body, Patience, stop);
-        }
-
-        switch (answer)
-        {
-            case ApiAnswer.Answered { Code: 200 or 202 } done:
-                Ctl.Terminal.Line($"{Ctl.Timestamp(5)} {done.Body}");
-                Print(await _store.ReadAsync(stop));
-                break;
-            case ApiAnswer.Answered refused:
-                var outcome = refused.Body.Contains("status unknown", StringComparison.Ordinal)
-                    ? "result unknown"
-                    : "failed";
-                Ctl.Terminal.Line(
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"{Capitalized} {outcome}, details: {refused.Code}, {refused.Body}"
-                    )
-                );
-                break;
-            case ApiAnswer.Silent silent:
-                // The member already works on it. A second request through the store could undo the result of the first.
-                throw new CtlException(
-                    $"{Capitalized} result unknown, {member.Name} gave {silent.Why}: see the list command."
-                );
-            case ApiAnswer.Unreachable(var why):
-                Ctl.Log.Warning($"Member {member.Name} is not accessible: {why}");
-                await FallBackAsync(leader, candidate, at, stop);
-                break;
-        }
+        return body;
     }
 
-    public ValueTask DisposeAsync() => _store.DisposeAsync();
+    /// <summary>Posts the request, and retries at <c>/failover</c> if an old Patroni lacks the endpoint.</summary>
+    private async Task<ApiAnswer> PostAsync(Member member, JsonObject body, CancellationToken cancellationToken)
+    {
+        var response = await Ctl.Api.SendAsync(HttpMethod.Post, member, _action, body, Patience, cancellationToken);
+        var isUnsupported =
+            response is ApiAnswer.Answered { Code: 501 } refused
+            && refused.Body.Contains("Server does not support this operation", StringComparison.Ordinal);
+        return isUnsupported
+            ? await Ctl.Api.SendAsync(HttpMethod.Post, member, "failover", body, Patience, cancellationToken)
+            : response;
+    }
 
-    private string Capitalized => char.ToUpperInvariant(_action[0]) + _action[1..];
-
-    /// <summary>The member answers after twice the time that it waits itself, at least 20 s.</summary>
-    private TimeSpan Patience => TimeSpan.FromSeconds((2 * Math.Max(10, Config.LoopWaitSeconds)) + 30);
+    private string DescribeRefusal(ApiAnswer.Answered refused)
+    {
+        var outcome = refused.Body.Contains("status unknown", StringComparison.Ordinal) ? "result unknown" : "failed";
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Capitalized} {outcome}, details: {refused.Code}, {refused.Body}"
+        );
+    }
 
     private string[] Candidates() =>
         [
@@ -207,19 +237,25 @@ internal sealed class RoleChange : IAsyncDisposable
                 .Order(StringComparer.Ordinal),
         ];
 
-    private async Task FallBackAsync(Member? leader, string? candidate, DateTimeOffset? at, CancellationToken stop)
+    private async Task FallBackAsync(
+        Member? leader,
+        string? candidate,
+        DateTimeOffset? at,
+        CancellationToken cancellationToken
+    )
     {
-        Ctl.Terminal.Line($"{Ctl.Timestamp(5)} Could not {_action} using Patroni api, falling back to DCS");
+        var timestamp = Ctl.Timestamp(TimestampDigits);
+        Ctl.Terminal.Line($"{timestamp} Could not {_action} using Patroni api, falling back to DCS");
         var request = FailoverRecordWriter.Write(
             leader?.Name ?? NodeName.Nobody,
-            new(candidate ?? ""),
+            new NodeName(candidate ?? ""),
             at,
             AllowSlotLoss
         );
-        if (await _store.WriteFailoverAsync(request, stop) != WriteOutcome.Written)
+        if (await _store.WriteFailoverAsync(request, cancellationToken) != WriteOutcome.Written)
         {
             throw new CtlException(
-                $"The store did not confirm the {_action} request: see the list command, then try again."
+                $"The DCS did not confirm the {_action} request: see the list command, then try again."
             );
         }
 

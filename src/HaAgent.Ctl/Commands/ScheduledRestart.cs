@@ -5,7 +5,7 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>The restart that a member has been told to do later, as it publishes it.</summary>
+/// <summary>Detects and cancels a member's scheduled restart.</summary>
 internal static class ScheduledRestart
 {
     private const string Action = "flush scheduled restart";
@@ -13,22 +13,23 @@ internal static class ScheduledRestart
     public static bool IsOn(Member member) =>
         StoredJson.Object(member.Raw)["scheduled_restart"] is JsonObject { Count: > 0 };
 
-    /// <param name="silent">Says nothing about a success.</param>
+    /// <summary>Cancels the member's scheduled restart.</summary>
+    /// <param name="silent">Whether to omit the success message.</param>
     public static async Task DeleteAsync(
-        CtlContext ctl,
+        CtlContext context,
         ActionReport report,
         Member member,
         bool silent,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        var answer = await ctl.Api.SendAsync(
+        var answer = await context.Api.SendAsync(
             HttpMethod.Delete,
             member,
             "restart",
             body: null,
             MemberApi.Promptly,
-            stop
+            cancellationToken
         );
         report.Tell(member, Action, answer, silent);
     }

@@ -3,7 +3,7 @@ using HaAgent.Ctl.Editing;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>show-config</c>: the dynamic configuration as YAML.</summary>
+/// <summary><c>show-config</c>: prints the dynamic configuration as YAML.</summary>
 internal sealed class ShowConfigCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
@@ -15,17 +15,17 @@ internal sealed class ShowConfigCommand : CtlCommand
         )
         {
             Topic = CommandTopic.Settings,
-            Details = ["The settings that are common to all members, kept in the DCS."],
-            Examples = [new("show-config batman", "As YAML.")],
+            Details = ["The dynamic configuration is stored in the DCS and applies to all members."],
+            Examples = [new CommandExample("show-config batman", "Print the configuration as YAML.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        await using var store = ctl.Open(ctl.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
-        var cluster = await store.ReadAsync(stop);
+        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.Config is { } config)
         {
-            ctl.Terminal.Line(StoredConfig.Yaml(StoredConfig.Parse(config)));
+            context.Terminal.Line(StoredConfig.Yaml(StoredConfig.Parse(config)));
         }
     }
 }

@@ -6,33 +6,35 @@ using HaAgent.Ctl.Prompts;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>switchover</c>: the leader hands over to another member, now or at a given time.</summary>
+/// <summary>
+/// <c>switchover</c>: hands the leader role over to another member, immediately or at a scheduled time.
+/// </summary>
 internal sealed class SwitchoverCommand : CtlCommand
 {
     private static readonly OptionSpec Leader = new(
         ["--leader", "--primary"],
         OptionKind.Text,
-        "The name of the current leader.",
+        "Name of the current leader.",
         "NAME"
     );
 
     private static readonly OptionSpec Scheduled = new(
         ["--scheduled"],
         OptionKind.Text,
-        "When, in an unambiguous format (e.g. ISO 8601); or now.",
+        "Time of the switchover in an unambiguous format (e.g. ISO 8601), or now.",
         "TIME"
     );
 
     private static readonly OptionSpec AllowSlotLoss = new(
         ["--allow-slot-loss"],
         OptionKind.Flag,
-        "Accept a candidate without a usable copy of a permanent logical slot. Its consumer misses unread changes."
+        "Accept a candidate without a usable copy of a permanent logical slot. Its consumer loses unread changes."
     );
 
     public override CommandSpec Spec { get; } =
         new(
             "switchover",
-            "Hand the leader's role over to another member.",
+            "Switch the leader role over to another member.",
             [CommonOptions.OptionalCluster],
             [
                 CommonOptions.Group,
@@ -48,31 +50,35 @@ internal sealed class SwitchoverCommand : CtlCommand
             Topic = CommandTopic.Lead,
             Details =
             [
-                "The leader stops cleanly and hands over: nothing that was committed is lost. What is not given is "
-                    + "asked for.",
-                "A candidate that lacks a usable copy of a permanent logical slot is refused, also with --force.",
-                "The exit code is 0 also when the cluster refuses: look for \"Successfully switched over\".",
+                "The leader shuts down cleanly before the candidate is promoted, so no committed transaction is lost. "
+                    + "The command prompts for the leader, the candidate and the time unless they are given as options.",
+                "A candidate that lacks a usable copy of a permanent logical slot is refused, even with --force.",
+                "The exit status is 0 even if the cluster refuses, so check the output for "
+                    + "\"Successfully switched over\".",
             ],
             Examples =
             [
-                new("switchover batman", "Ask for everything."),
-                new("switchover batman --leader n0 --candidate n1 --force", "Now, without questions."),
-                new("switchover batman --scheduled 2030-01-01T03:00+01:00", "At night."),
+                new CommandExample("switchover batman", "Switch over interactively."),
+                new CommandExample(
+                    "switchover batman --leader n0 --candidate n1 --force",
+                    "Switch over to n1 without prompts."
+                ),
+                new CommandExample("switchover batman --scheduled 2030-01-01T03:00+01:00", "Schedule a switchover."),
             ],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var force = args.Has(CommonOptions.Force);
-        await using var change = await RoleChange.BeginAsync(ctl, "switchover", args, stop);
-        var leader = await LeaderAsync(args.Text(Leader), change, force, stop);
-        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, stop);
+        await using var change = await RoleChange.BeginAsync(context, "switchover", args, cancellationToken);
+        var leader = await LeaderAsync(args.Text(Leader), change, force, cancellationToken);
+        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, cancellationToken);
         if (candidate is not null)
         {
             change.CheckCandidate(candidate);
         }
 
-        var at = await ScheduleAsync(ctl, args.Text(Scheduled), force, stop);
+        var at = await ScheduleAsync(context, args.Text(Scheduled), force, cancellationToken);
         if (at is not null && change.Config.IsPaused)
         {
             throw new CtlException("Can't schedule switchover in the paused state");
@@ -86,13 +92,18 @@ internal sealed class SwitchoverCommand : CtlCommand
 
         if (!force)
         {
-            await change.ConfirmAsync(at, stop);
+            await change.ConfirmAsync(at, cancellationToken);
         }
 
-        await change.AskAsync(leader, candidate, at, stop);
+        await change.AskAsync(leader, candidate, at, cancellationToken);
     }
 
-    private static async Task<Member> LeaderAsync(string? given, RoleChange change, bool force, CancellationToken stop)
+    private static async Task<Member> LeaderAsync(
+        string? given,
+        RoleChange change,
+        bool force,
+        CancellationToken cancellationToken
+    )
     {
         if (change.Cluster.LeaderMember is not { } leader)
         {
@@ -102,7 +113,7 @@ internal sealed class SwitchoverCommand : CtlCommand
         if (given is null && !force)
         {
             var role = change.Config.IsStandbyCluster ? "Standby Leader" : "Primary";
-            given = await change.Ctl.Prompts.AskAsync(role, leader.Name.Value, stop);
+            given = await change.Ctl.Prompts.AskAsync(role, leader.Name.Value, cancellationToken);
         }
 
         return given is null || given == leader.Name.Value
@@ -111,22 +122,22 @@ internal sealed class SwitchoverCommand : CtlCommand
     }
 
     private static async Task<DateTimeOffset?> ScheduleAsync(
-        CtlContext ctl,
+        CtlContext context,
         string? given,
         bool force,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         if (given is null && !force)
         {
-            var example = ScheduleText.Example(ctl.Clock);
-            given = await ctl.Prompts.AskAsync(
+            var example = ScheduleText.Example(context.Clock);
+            given = await context.Prompts.AskAsync(
                 $"When should the switchover take place (e.g. {example} ) ",
                 "now",
-                stop
+                cancellationToken
             );
         }
 
-        return ScheduleText.Parse(given, ctl.Clock);
+        return ScheduleText.Parse(given, context.Clock);
     }
 }

@@ -4,25 +4,28 @@ using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>topology</c>: who replicates from whom.</summary>
+/// <summary><c>topology</c>: prints the members as a replication tree.</summary>
 internal sealed class TopologyCommand : CtlCommand
 {
     public override CommandSpec Spec { get; } =
         new(
             "topology",
-            "Show who replicates from whom.",
+            "Show the replication topology.",
             [CommonOptions.Clusters],
             [CommonOptions.Group, CommonOptions.Refresh, CommonOptions.Watch, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.Look,
-            Details = ["As list, with each member below the one that it replicates from."],
-            Examples = [new("topology batman", "Leader, replicas and cascading replicas.")],
+            Details = ["The output is the same as for list, but each member appears below its upstream member."],
+            Examples =
+            [
+                new CommandExample("topology batman", "Show the leader, its replicas and any cascading replicas."),
+            ],
         };
 
-    public override Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop) =>
+    public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
         Watching.RunAsync(
-            ctl,
+            context,
             Watching.Interval(args),
             args.All(CommonOptions.Clusters),
             timestamps: false,
@@ -31,8 +34,8 @@ internal sealed class TopologyCommand : CtlCommand
                     cluster,
                     name,
                     OutputFormat.Topology,
-                    coloured: Colour.IsWanted(ctl.Terminal, ctl.Variable)
+                    coloured: Colour.IsWanted(context.Terminal, context.Variable)
                 ),
-            stop
+            cancellationToken
         );
 }

@@ -8,7 +8,7 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>version</c>: of this program and, with a cluster, of its members.</summary>
+/// <summary><c>version</c>: prints the version of this program and, if a cluster is named, of its members.</summary>
 internal sealed class VersionCommand : CtlCommand
 {
     private static readonly ArgumentSpec Cluster = new("CLUSTER_NAME", ArgumentCount.OneOrNone);
@@ -22,14 +22,14 @@ internal sealed class VersionCommand : CtlCommand
         )
         {
             Topic = CommandTopic.Look,
-            Details = ["Without a cluster nothing is read or asked."],
-            Examples = [new("version batman", "What each member and its server are.")],
+            Details = ["Without a cluster name, the command reads no configuration and contacts no member."],
+            Examples = [new CommandExample("version batman", "Show the agent and PostgreSQL versions of each member.")],
         };
 
-    public override async Task RunAsync(ParsedArguments args, CtlContext ctl, CancellationToken stop)
+    public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        ctl.Terminal.Line(
-            ctl.Program == "patronictl"
+        context.Terminal.Line(
+            context.Program == "patronictl"
                 ? $"patronictl version {ProductVersion.Compatibility}"
                 : $"haagentctl version {ProductVersion.Own}"
         );
@@ -38,23 +38,34 @@ internal sealed class VersionCommand : CtlCommand
             return;
         }
 
-        ctl.Terminal.Line("");
-        await using var store = ctl.Open(name);
-        var cluster = await store.ReadAsync(stop);
+        context.Terminal.Line("");
+        await using var dcs = context.Open(name);
+        var cluster = await dcs.ReadAsync(cancellationToken);
         var wanted = args.All(CommonOptions.Members);
         foreach (var member in cluster.Members)
         {
             if (member.ApiUrl is not null && (wanted.Length == 0 || wanted.Contains(member.Name.Value)))
             {
-                var version = await OfMemberAsync(ctl, member, stop);
-                ctl.Terminal.Line($"{member.Name}: {PrintableText.Escape(version)}");
+                var version = await OfMemberAsync(context, member, cancellationToken);
+                context.Terminal.Line($"{member.Name}: {PrintableText.Escape(version)}");
             }
         }
     }
 
-    private static async Task<string> OfMemberAsync(CtlContext ctl, Member member, CancellationToken stop)
+    private static async Task<string> OfMemberAsync(
+        CtlContext context,
+        Member member,
+        CancellationToken cancellationToken
+    )
     {
-        var answer = await ctl.Api.SendAsync(HttpMethod.Get, member, "patroni", body: null, MemberApi.Promptly, stop);
+        var answer = await context.Api.SendAsync(
+            HttpMethod.Get,
+            member,
+            "patroni",
+            body: null,
+            MemberApi.Promptly,
+            cancellationToken
+        );
         return answer switch
         {
             ApiAnswer.Answered(_, var body) => FromStatus(body)
@@ -78,7 +89,7 @@ internal sealed class VersionCommand : CtlCommand
             : $"Patroni {version}";
     }
 
-    /// <summary><c>server_version_num</c>: 160004 is 16.4, 90624 is 9.6.24.</summary>
+    /// <summary>Formats a <c>server_version_num</c>: 160004 is 16.4, and 90624 is 9.6.24.</summary>
     private static string PostgresVersion(long number) =>
         number >= 100000
             ? string.Create(CultureInfo.InvariantCulture, $"{number / 10000}.{number % 10000}")

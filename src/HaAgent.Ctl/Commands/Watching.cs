@@ -4,84 +4,96 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>Printing clusters once, or again and again until interrupted.</summary>
+/// <summary>Prints clusters once, or repeatedly until the operator interrupts the command.</summary>
 internal static class Watching
 {
     private const double RefreshSeconds = 2;
+    private const double MaxIntervalSeconds = 24 * 60 * 60;
 
-    /// <summary>Null: print once.</summary>
-    public static TimeSpan? Interval(ParsedArguments args) =>
-        (args.Number(CommonOptions.Watch) ?? (args.Has(CommonOptions.Refresh) ? RefreshSeconds : null)) is { } seconds
-            ? TimeSpan.FromSeconds(Math.Clamp(seconds, 0, 86400))
-            : null;
+    /// <summary>Returns the interval given by <c>--watch</c> or <c>-W</c>, or null to print only once.</summary>
+    public static TimeSpan? Interval(ParsedArguments args)
+    {
+        if (args.Number(CommonOptions.Watch) is { } seconds)
+        {
+            return TimeSpan.FromSeconds(Math.Clamp(seconds, 0, MaxIntervalSeconds));
+        }
 
-    /// <param name="given">Cluster names; empty: the configuration's scope.</param>
+        return args.Has(CommonOptions.Refresh) ? TimeSpan.FromSeconds(RefreshSeconds) : null;
+    }
+
+    /// <summary>Reads and prints the clusters.</summary>
+    /// <param name="given">The cluster names. If there are none, the <c>scope</c> setting is used.</param>
     public static async Task RunAsync(
-        CtlContext ctl,
+        CtlContext context,
         TimeSpan? interval,
         string[] given,
         bool timestamps,
         Func<ClusterState, string, string> render,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        string[] names =
-            given.Length > 0 ? given
-            : ctl.Settings.Scope is { } scope ? [scope]
-            : [];
+        var names = given.Length == 0 && context.Settings.Scope is { } scope ? [scope] : given;
         if (names.Length == 0)
         {
-            ctl.Log.Warning("Listing members: No cluster names were provided");
+            context.Log.Warning("Listing members: No cluster names were provided");
             return;
         }
 
-        var stores = names.Select(ctl.Open).ToArray();
+        var stores = names.Select(context.Open).ToArray();
         try
         {
-            await PrintAsync(ctl, names, stores, timestamps, render, clear: interval is not null, stop);
+            await PrintAsync(
+                context,
+                names,
+                stores,
+                timestamps,
+                render,
+                clear: interval is not null,
+                cancellationToken
+            );
             while (interval is { } pause)
             {
-                await Task.Delay(pause, ctl.Clock, stop);
-                await PrintAsync(ctl, names, stores, timestamps, render, clear: true, stop);
+                await Task.Delay(pause, context.Clock, cancellationToken);
+                await PrintAsync(context, names, stores, timestamps, render, clear: true, cancellationToken);
             }
         }
         finally
         {
-            foreach (var store in stores)
+            foreach (var dcs in stores)
             {
-                await store.DisposeAsync();
+                await dcs.DisposeAsync();
             }
         }
     }
 
     private static async Task PrintAsync(
-        CtlContext ctl,
+        CtlContext context,
         string[] names,
         IClusterStore[] stores,
         bool timestamps,
         Func<ClusterState, string, string> render,
         bool clear,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var clusters = new List<string>();
-        foreach (var (name, store) in names.Zip(stores))
+        foreach (var (name, dcs) in names.Zip(stores))
         {
-            clusters.Add(render(await store.ReadAsync(stop), name));
+            clusters.Add(render(await dcs.ReadAsync(cancellationToken), name));
         }
 
-        // Everything is read before the screen is cleared, so that it does not stay empty meanwhile.
+        // Clear the screen only after all reads have finished, so that it is not blank while waiting for the DCS.
         if (clear)
         {
-            ctl.Terminal.Clear();
+            context.Terminal.Clear();
         }
 
         if (timestamps)
         {
-            ctl.Terminal.Line(ctl.Timestamp());
+            context.Terminal.Line(context.Timestamp());
         }
 
-        clusters.ForEach(ctl.Terminal.Out.Write);
-        await ctl.Terminal.Out.FlushAsync(stop);
+        clusters.ForEach(context.Terminal.Out.Write);
+        await context.Terminal.Out.FlushAsync(cancellationToken);
     }
 }

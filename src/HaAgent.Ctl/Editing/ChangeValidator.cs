@@ -12,14 +12,16 @@ internal static class ChangeValidator
 {
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Only warns about invalid settings that the change does not touch.</summary>
+    /// <summary>
+    /// Rejects invalid values in the change. Invalid settings that the change does not touch only cause a warning.
+    /// </summary>
     /// <exception cref="CtlException">The change sets an invalid value.</exception>
     public static async Task ValidateAsync(
-        CtlContext ctl,
+        CtlContext context,
         ClusterState cluster,
         JsonObject before,
         JsonObject after,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var changes = DynamicDocument.Changes(before, after);
@@ -31,18 +33,21 @@ internal static class ChangeValidator
 
         foreach (var setting in invalid[false])
         {
-            ctl.Log.Warning($"The configuration still has an invalid setting: {setting.Message}");
+            context.Log.Warning($"The configuration still has an invalid setting: {setting.Message}");
         }
 
         if (SettingsForMembers(changes) is { Count: > 0 } settings)
         {
-            await AskMembersAsync(ctl, cluster, settings, stop);
+            await AskMembersAsync(context, cluster, settings, cancellationToken);
         }
     }
 
     private static CtlException Rejection(string lines) => new($"The configuration was not changed:\n{lines}");
 
-    /// <summary>The changes that only a member can judge: parameters, and commands that it may forbid.</summary>
+    /// <summary>
+    /// Returns the changes that only a member can validate: PostgreSQL parameters, and commands that its local
+    /// configuration may forbid.
+    /// </summary>
     private static JsonObject SettingsForMembers(JsonObject changes)
     {
         var changed = new JsonObject();
@@ -59,19 +64,29 @@ internal static class ChangeValidator
         return changed;
     }
 
-    /// <summary>This host may have no PostgreSQL, so a member checks the parameters against its catalog.</summary>
+    /// <summary>
+    /// Asks a member to validate the settings against its server's catalog, because this host may not have PostgreSQL
+    /// installed.
+    /// </summary>
     private static async Task AskMembersAsync(
-        CtlContext ctl,
+        CtlContext context,
         ClusterState cluster,
         JsonObject settings,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var body = new JsonObject { ["postgresql"] = settings };
         var failures = new List<string>();
         foreach (var member in MemberSelection.LeaderFirst(cluster).Where(RunsHaAgent))
         {
-            var answer = await ctl.Api.SendAsync(HttpMethod.Post, member, "check-config", body, MemberTimeout, stop);
+            var answer = await context.Api.SendAsync(
+                HttpMethod.Post,
+                member,
+                "check-config",
+                body,
+                MemberTimeout,
+                cancellationToken
+            );
             switch (answer)
             {
                 case ApiAnswer.Answered { Code: 200 }:
@@ -87,7 +102,9 @@ internal static class ChangeValidator
         var reason = failures.Count == 0 ? "no member runs HaAgent" : string.Join("; ", failures);
         if (settings.Any(pair => HoldsParameters(pair.Key)))
         {
-            ctl.Log.Warning($"The PostgreSQL parameters could not be checked against a server's catalog ({reason})");
+            context.Log.Warning(
+                $"The PostgreSQL parameters could not be checked against a server's catalog ({reason})"
+            );
         }
     }
 

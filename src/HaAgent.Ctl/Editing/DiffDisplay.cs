@@ -2,27 +2,31 @@ using System.Diagnostics;
 
 namespace HaAgent.Ctl.Editing;
 
-/// <summary>Shows a diff: plainly to a file or a pipe, in colour and through a pager on a screen.</summary>
+/// <summary>Prints a diff. On a terminal the diff is colored and shown in a pager.</summary>
 internal static class DiffDisplay
 {
-    public static async Task ShowAsync(CtlContext ctl, string diff, CancellationToken stop)
+    public static async Task ShowAsync(CtlContext context, string diff, CancellationToken cancellationToken)
     {
-        if (!ctl.Terminal.OutputIsTerminal)
+        if (!context.Terminal.OutputIsTerminal)
         {
-            await ctl.Terminal.Out.WriteAsync(diff.AsMemory(), stop);
+            await context.Terminal.Out.WriteAsync(diff.AsMemory(), cancellationToken);
             return;
         }
 
-        var pager = ProgramFinder.Find(ctl.Variable("PAGER"), ctl.Variable)
-            ?? ProgramFinder.Find("less", ctl.Variable)
-            ?? ProgramFinder.Find("more", ctl.Variable)
+        var pager = ProgramFinder.Find(context.Variable("PAGER"), context.Variable)
+            ?? ProgramFinder.Find("less", context.Variable)
+            ?? ProgramFinder.Find("more", context.Variable)
             ?? throw new CtlException(
                 "No pager could be found. Either set PAGER environment variable with your pager or install "
                     + "either \"less\" or \"more\" in the host."
             );
-        await ctl.Terminal.Out.FlushAsync(stop);
-        using var loan = ctl.Interrupts.Lend();
-        await PageAsync(pager, Colour.IsWanted(ctl.Terminal, ctl.Variable) ? Coloured(diff) : diff, stop);
+        await context.Terminal.Out.FlushAsync(cancellationToken);
+        using var loan = context.Interrupts.Lend();
+        await PageAsync(
+            pager,
+            Colour.IsWanted(context.Terminal, context.Variable) ? Coloured(diff) : diff,
+            cancellationToken
+        );
     }
 
     internal static string Coloured(string diff) =>
@@ -40,23 +44,23 @@ internal static class DiffDisplay
                 )
         );
 
-    private static async Task PageAsync(string pager, string text, CancellationToken stop)
+    private static async Task PageAsync(string pager, string text, CancellationToken cancellationToken)
     {
-        // less: end at once when all fits on the screen, keep colours, leave the text on the screen.
+        // The options make less exit if the text fits on one screen, pass colors through and not clear the screen.
         string[] options = Path.GetFileName(pager) == "less" ? ["-FRX"] : [];
         var start = new ProcessStartInfo(pager, options) { UseShellExecute = false, RedirectStandardInput = true };
         using var process = Process.Start(start)
             ?? throw new CtlException($"Cannot start the pager {pager}, set PAGER to the path of a program.");
         try
         {
-            await process.StandardInput.WriteAsync(text.AsMemory(), stop);
+            await process.StandardInput.WriteAsync(text.AsMemory(), cancellationToken);
             process.StandardInput.Close();
         }
         catch (IOException)
         {
-            // The operator has left the pager before its end.
+            // The operator quit the pager before it had read all the text.
         }
 
-        await process.WaitForExitAsync(stop);
+        await process.WaitForExitAsync(cancellationToken);
     }
 }

@@ -4,32 +4,37 @@ using System.Globalization;
 
 namespace HaAgent.Ctl.Editing;
 
-/// <summary>The operator's editor on a temporary file.</summary>
+/// <summary>Lets the operator edit a text in an external editor, using a temporary file.</summary>
 internal static class ExternalEditor
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <returns>The text as the operator left it.</returns>
-    /// <exception cref="CtlException">There is no editor, or it failed.</exception>
-    public static async Task<string> EditAsync(CtlContext ctl, string cluster, string text, CancellationToken stop)
+    /// <summary>Opens the editor and returns the edited text.</summary>
+    /// <exception cref="CtlException">No editor was found, or it failed.</exception>
+    public static async Task<string> EditAsync(
+        CtlContext context,
+        string cluster,
+        string text,
+        CancellationToken cancellationToken
+    )
     {
-        var editor = Choose(ctl.Variable);
+        var editor = Choose(context.Variable);
         var unique = Path.GetRandomFileName().Replace(".", "", StringComparison.Ordinal);
         var file = Path.Combine(Path.GetTempPath(), $"{cluster.Replace('/', '_')}-config-{unique}.yaml");
         try
         {
-            await WriteAsync(file, text, stop);
-            using (ctl.Interrupts.Lend())
+            await WriteAsync(file, text, cancellationToken);
+            using (context.Interrupts.Lend())
             {
-                await RunAsync(editor, file, stop);
+                await RunAsync(editor, file, cancellationToken);
             }
 
-            return await File.ReadAllTextAsync(file, stop);
+            return await File.ReadAllTextAsync(file, cancellationToken);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new CtlException(
-                $"Cannot use the temporary file {file} for the editor, check TMPDIR: {failure.Message}"
+                $"Cannot use the temporary file {file} for the editor, check TMPDIR: {exception.Message}"
             );
         }
         finally
@@ -41,29 +46,32 @@ internal static class ExternalEditor
         }
     }
 
-    /// <summary>The whole of <c>$EDITOR</c> is one program: nothing in it is split or run by a shell.</summary>
+    /// <summary>
+    /// Finds the editor. <c>$EDITOR</c> is treated as a single path; it is not split into arguments or passed to a
+    /// shell.
+    /// </summary>
     private static string Choose(Func<string, string?> variable) =>
         (variable("EDITOR") is { Length: > 0 } chosen ? ProgramFinder.Find(chosen, variable) ?? chosen : null)
         ?? ProgramFinder.Find("editor", variable)
         ?? ProgramFinder.Find("vi", variable)
         ?? throw new CtlException("EDITOR environment variable is not set. editor or vi are not available");
 
-    private static async Task WriteAsync(string file, string text, CancellationToken stop)
+    private static async Task WriteAsync(string file, string text, CancellationToken cancellationToken)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
         {
-            options.UnixCreateMode = OwnerOnly; // the configuration may hold what others should not read
+            options.UnixCreateMode = OwnerOnly; // the configuration may contain secrets
         }
 
         await using var writer = new StreamWriter(file, options);
-        await writer.WriteAsync(text.AsMemory(), stop);
+        await writer.WriteAsync(text.AsMemory(), cancellationToken);
     }
 
-    private static async Task RunAsync(string editor, string file, CancellationToken stop)
+    private static async Task RunAsync(string editor, string file, CancellationToken cancellationToken)
     {
         using var process = Start(editor, file);
-        await process.WaitForExitAsync(stop);
+        await process.WaitForExitAsync(cancellationToken);
         if (process.ExitCode != 0)
         {
             throw new CtlException(
@@ -79,10 +87,10 @@ internal static class ExternalEditor
             return Process.Start(new ProcessStartInfo(editor, [file]) { UseShellExecute = false })
                 ?? throw new CtlException($"Cannot start the editor {editor}, set EDITOR to the path of a program.");
         }
-        catch (Win32Exception failure)
+        catch (Win32Exception exception)
         {
             throw new CtlException(
-                $"Cannot start the editor {editor}, set EDITOR to the path of a program: {failure.Message}"
+                $"Cannot start the editor {editor}, set EDITOR to the path of a program: {exception.Message}"
             );
         }
     }

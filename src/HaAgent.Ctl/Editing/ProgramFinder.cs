@@ -1,9 +1,9 @@
 namespace HaAgent.Ctl.Editing;
 
-/// <summary>Finds programs as a shell would, without one.</summary>
+/// <summary>Looks up an executable in <c>PATH</c>, as a shell would.</summary>
 internal static class ProgramFinder
 {
-    /// <returns>The path to run; null when there is no such executable.</returns>
+    /// <summary>Returns the path of the executable, or null if it is not found.</summary>
     public static string? Find(string? program, Func<string, string?> variable)
     {
         if (string.IsNullOrEmpty(program))

@@ -4,12 +4,13 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Editing;
 
-/// <summary><c>-s a.b.c=VALUE</c> and <c>-p name=VALUE</c> (cli.md 7.6).</summary>
+/// <summary>Applies the <c>-s a.b.c=VALUE</c> and <c>-p name=VALUE</c> options of <c>edit-config</c>.</summary>
 internal static class SettingPath
 {
     private static readonly string[] Parameters = ["postgresql", "parameters"];
 
-    /// <exception cref="CtlException">There is no <c>=</c>, or the value is not YAML.</exception>
+    /// <summary>Applies one assignment to the configuration.</summary>
+    /// <exception cref="CtlException">The assignment has no <c>=</c>, or the value is not valid YAML.</exception>
     public static void Apply(JsonObject config, string pair)
     {
         var (path, value) = Split(pair);
@@ -41,13 +42,18 @@ internal static class SettingPath
         }
     }
 
-    /// <summary>Names of PostgreSQL parameters may contain dots: below <c>postgresql.parameters</c> the rest is one key.</summary>
+    /// <summary>
+    /// Joins the path below <c>postgresql.parameters</c> into one key, because parameter names may contain dots.
+    /// </summary>
     private static string[] FlattenParameters(string[] path) =>
         path.Length > Parameters.Length && path.Take(Parameters.Length).SequenceEqual(Parameters)
             ? [.. Parameters, string.Join('.', path[Parameters.Length..])]
             : path;
 
-    /// <summary>Null deletes the key. A parent that is no map becomes one, and a parent that is left empty is deleted.</summary>
+    /// <summary>
+    /// Sets a value, or deletes the key if the value is null. A parent that is not a mapping is replaced by one, and a
+    /// parent that becomes empty is deleted.
+    /// </summary>
     private static void Set(JsonObject config, ReadOnlySpan<string> path, JsonNode? value)
     {
         var key = path[0];

@@ -6,19 +6,19 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Editing;
 
-/// <summary>The dynamic configuration between its stored form and the operator's.</summary>
+/// <summary>Parses, formats and compares the dynamic configuration stored in the DCS.</summary>
 internal static class StoredConfig
 {
     public static JsonObject Parse(ConfigDocument stored) => DynamicDocument.Parse(stored.Json) ?? [];
 
-    /// <summary>Sorted keys, block style.</summary>
+    /// <summary>Formats the configuration as block-style YAML with sorted keys.</summary>
     public static string Yaml(JsonObject config) => Yaml11Writer.Block(config);
 
-    /// <summary>Equal in value and in kind, whatever the order of keys.</summary>
-    /// <remarks><c>1</c> is <c>1.0</c>, but neither <c>true</c> nor <c>"1"</c>.</remarks>
+    /// <summary>Whether two configurations have the same values and types, ignoring the order of keys.</summary>
+    /// <remarks><c>1</c> equals <c>1.0</c>, but neither <c>true</c> nor <c>"1"</c>.</remarks>
     public static bool Same(JsonObject a, JsonObject b)
     {
-        // Parsed anew, so that numbers compare by value whatever they were made from.
+        // Serialize and parse again, so that numbers are compared by value regardless of their .NET type.
         using var left = JsonDocument.Parse(JsonText.Compact(a));
         using var right = JsonDocument.Parse(JsonText.Compact(b));
         return JsonElement.DeepEquals(left.RootElement, right.RootElement);

@@ -3,7 +3,7 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Manual;
 
-/// <summary>What <c>--help</c> prints, written from the commands' own specifications.</summary>
+/// <summary>Renders the <c>--help</c> output from the command specifications.</summary>
 internal sealed class HelpText(string program, bool isColoured)
 {
     private const int Width = 80;
@@ -31,7 +31,7 @@ internal sealed class HelpText(string program, bool isColoured)
 
     public string Render(OptionSpec[] globals, CommandSpec[] commands)
     {
-        _text.Append(UsageText.Line(program, null)).Append("\n\n");
+        _text.Append(UsageText.Line(program, command: null)).Append("\n\n");
         Paragraphs([Prose.Purpose, .. Prose.Description]);
         Columns("Options", globals.Select(option => (Left(option), option.FullHelp)));
         foreach (var (topic, title) in Prose.Topics)
@@ -43,11 +43,11 @@ internal sealed class HelpText(string program, bool isColoured)
             );
         }
 
-        _text.Append($"\n  {program} COMMAND --help tells more about a command, {program} man everything.\n");
+        _text.Append($"\n  Run \"{program} COMMAND --help\" for details, or \"{program} man\" for the manual.\n");
         return _text.ToString();
     }
 
-    /// <summary>Short names first.</summary>
+    /// <summary>Formats an option's names, shortest first, followed by its placeholder.</summary>
     public static string Left(OptionSpec option)
     {
         var names = string.Join(", ", option.Names.OrderBy(name => name.Length));
@@ -64,11 +64,11 @@ internal sealed class HelpText(string program, bool isColoured)
         }
     }
 
-    private void Columns(string title, IEnumerable<(string Left, string Right)> lines)
+    private void Columns(string title, IEnumerable<(string Term, string Description)> lines)
     {
         Heading(title);
         var rows = lines.ToArray();
-        var width = Math.Min(WidestLeft, rows.Max(row => row.Left.Length));
+        var width = Math.Min(WidestLeft, rows.Max(row => row.Term.Length));
         var indent = "\n" + new string(' ', width + 4);
         foreach (var (left, right) in rows)
         {

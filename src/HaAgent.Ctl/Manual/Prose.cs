@@ -2,61 +2,70 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Manual;
 
-/// <summary>What the help and the manual page say that belongs to no single command.</summary>
+/// <summary>The parts of the help and the manual page that do not belong to a single command.</summary>
 internal static class Prose
 {
     public const string Program = "haagentctl";
 
-    public const string Purpose = "Shows and changes PostgreSQL clusters kept by haagent or Patroni.";
+    public const string Purpose = "Inspect and manage PostgreSQL clusters run by haagent or Patroni.";
 
-    /// <summary>Paragraphs.</summary>
+    /// <summary>The paragraphs of the general description.</summary>
     public static readonly string[] Description =
     [
-        "The clusters are found through the configuration store (DCS) that the configuration file names: the agent's own file will do. "
-            + "Where a cluster's name may be left out, the file's scope is meant.",
-        "Commands that change something ask first. Without a terminal use --force, or they end when the input ends.",
-        "If it is called as patronictl, its messages use that name.",
+        "Clusters are read from the distributed configuration store (DCS) named in the configuration file. You can "
+            + "use the agent's configuration file. An optional cluster name defaults to the scope setting.",
+        "Commands that change a cluster ask for confirmation. In scripts, use --force; otherwise the command aborts "
+            + "when its input ends.",
+        "When the program is invoked as patronictl, it uses that name in its messages.",
     ];
 
     public static readonly (CommandTopic Topic, string Title)[] Topics =
     [
-        (CommandTopic.Look, "Look"),
-        (CommandTopic.Lead, "Choose who leads"),
-        (CommandTopic.Servers, "Work on servers"),
-        (CommandTopic.Settings, "Settings of the cluster"),
-        (CommandTopic.Tool, "This program"),
+        (CommandTopic.Look, "Inspect a cluster"),
+        (CommandTopic.Lead, "Switchover and failover"),
+        (CommandTopic.Servers, "Manage members"),
+        (CommandTopic.Settings, "Configure a cluster"),
+        (CommandTopic.Tool, "Utilities"),
     ];
 
-    public static readonly (string Name, string Meaning)[] Environment =
+    public static readonly (string Name, string Description)[] Environment =
     [
         (
             "HAAGENTCTL_CONFIG_FILE, PATRONICTL_CONFIG_FILE",
-            "The configuration file when -c is not given. The first one counts."
+            "The configuration file to use if -c is not given. The first variable takes precedence."
         ),
-        ("DCS_URL", "The DCS when -d is not given."),
-        ("PATRONI_*, HAAGENT_*", "Settings, as the agent reads them: they add to the file or stand in for it."),
-        ("LOGLEVEL, PATRONI_LOG_LEVEL", "ERROR silences warnings."),
-        ("EDITOR, PAGER", "The programs that edit-config uses."),
-        ("PGUSER, PGPASSWORD, PGPASSFILE, PGDATABASE, PGSSLMODE, PGAPPNAME", "As for psql, in query."),
-        ("NO_COLOR", "When set, nothing is coloured. Only a terminal is coloured anyway."),
+        ("DCS_URL", "The DCS to use if -d is not given."),
+        ("PATRONI_*, HAAGENT_*", "The same settings as for the agent. They override the configuration file."),
+        ("LOGLEVEL, PATRONI_LOG_LEVEL", "Set to ERROR to suppress warnings."),
+        ("EDITOR, PAGER", "The editor and the pager that edit-config uses."),
+        (
+            "PGUSER, PGPASSWORD, PGPASSFILE, PGDATABASE, PGSSLMODE, PGAPPNAME",
+            "Connection defaults for query, as in psql."
+        ),
+        ("NO_COLOR", "Disables colors if set. Colors are used only on a terminal."),
     ];
 
-    public static readonly (string Name, string Meaning)[] Files =
+    public static readonly (string Name, string Description)[] Files =
     [
         (
             "~/.config/haagent/haagentctl.yaml, ~/.config/patroni/patronictl.yaml",
-            "The configuration when none is named; XDG_CONFIG_HOME stands in for ~/.config."
+            "The default configuration files. If XDG_CONFIG_HOME is set, it replaces ~/.config."
         ),
     ];
 
-    public static readonly (string Code, string Meaning)[] ExitCodes =
+    public static readonly (string Code, string Description)[] ExitCodes =
     [
-        ("0", "Done; also when a member or the cluster refused what it was asked for. Scripts look at the output."),
-        ("1", "Not done: \"Error: ...\" on stderr says why. \"Aborted!\": ended at a question, or by Ctrl-C."),
-        ("2", "The command line was not understood."),
+        ("0", "The command ran. A member may still have refused the request, so scripts must check the output."),
+        (
+            "1",
+            "The command failed (\"Error: ...\" on stderr), or was aborted by Ctrl-C or end of input (\"Aborted!\")."
+        ),
+        ("2", "The command line is invalid."),
     ];
 
-    /// <summary>With the program's name before it, unless the example is not a call of the program.</summary>
+    /// <summary>
+    /// Returns the full command line of an example, using the name under which the program was invoked.
+    /// </summary>
     public static string Call(string program, CommandSpec command, CommandExample example) =>
         example.Words.StartsWith(command.Name, StringComparison.Ordinal)
             ? $"{program} {example.Words}"

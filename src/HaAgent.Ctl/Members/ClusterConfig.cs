@@ -6,9 +6,12 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Members;
 
-/// <summary>The few dynamic settings that the client's own behaviour depends on.</summary>
+/// <summary>The dynamic settings that affect the behavior of <c>haagentctl</c> itself.</summary>
 internal sealed class ClusterConfig
 {
+    private const int DefaultLoopWaitSeconds = 10;
+    private const int MaxLoopWaitSeconds = 3600;
+
     private readonly ClusterState _cluster;
     private readonly CheckedConfig _checked;
     private readonly JsonObject _config;
@@ -22,11 +25,20 @@ internal sealed class ClusterConfig
 
     public bool HasInvalidPause => IsInvalid("pause");
 
-    /// <summary>If the setting is invalid, only the members know its last good value.</summary>
+    /// <summary>
+    /// Whether maintenance mode is on. If the setting is invalid, the members' flags are used, because only the members
+    /// know its last valid value.
+    /// </summary>
     public bool IsPaused =>
         HasInvalidPause ? _cluster.Members.Any(member => member.Pause) : ValueParsers.Bool(_config["pause"]) == true;
 
-    public int LoopWaitSeconds => (int)Math.Clamp(ValueParsers.Integer(_config["loop_wait"], "s") ?? 10, 1, 3600);
+    public int LoopWaitSeconds =>
+        (int)
+            Math.Clamp(
+                ValueParsers.Integer(_config["loop_wait"], "s") ?? DefaultLoopWaitSeconds,
+                1,
+                MaxLoopWaitSeconds
+            );
 
     public bool IsQuorumMode =>
         string.Equals(ValueParsers.Text(_config["synchronous_mode"]), "quorum", StringComparison.OrdinalIgnoreCase);
@@ -43,11 +55,17 @@ internal sealed class ClusterConfig
 
     /// <summary>The settings as an agent reads them; null if an agent would reject them.</summary>
     public HaSettings? Settings =>
-        (HaSettingsReader.Read(_config, new(null, null, HasBootstrap: false)) as HaSettingsReading.Accepted)?.Settings;
+        (
+            HaSettingsReader.Read(_config, new LocalSettings(Postgresql: null, Tags: null, HasBootstrap: false))
+            as HaSettingsReading.Accepted
+        )?.Settings;
 
     public static ClusterConfig Of(ClusterState cluster) => new(cluster);
 
-    /// <summary>One line for each invalid setting. Members add those that only a server's catalog rules out.</summary>
+    /// <summary>
+    /// Returns one message for each invalid setting, including those that members found by checking their server's
+    /// catalog.
+    /// </summary>
     public IEnumerable<string> DescribeInvalidSettings() =>
         _checked.Invalid.Select(setting => setting.Message).Union(_cluster.Members.SelectMany(ReportedBy));
 

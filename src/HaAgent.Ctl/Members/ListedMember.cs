@@ -6,16 +6,18 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Members;
 
-/// <summary>A member as listings show it: <c>GET /cluster</c>'s view of its key (rest-api.md 7).</summary>
+/// <summary>A member as the member table shows it. The values match those of <c>GET /cluster</c>.</summary>
 internal sealed record ListedMember
 {
     public required string Name { get; init; }
 
-    /// <summary><c>leader</c>, <c>standby_leader</c>, <c>sync_standby</c>, <c>quorum_standby</c> or <c>replica</c>.</summary>
+    /// <summary>
+    /// One of <c>leader</c>, <c>standby_leader</c>, <c>sync_standby</c>, <c>quorum_standby</c> and <c>replica</c>.
+    /// </summary>
     public required string Role { get; init; }
     public required string State { get; init; }
 
-    /// <summary>Null when it published no address.</summary>
+    /// <summary>Null if the member has not published an address.</summary>
     public string? Host { get; init; }
     public int Port { get; init; }
     public Timeline Timeline { get; init; }
@@ -26,21 +28,27 @@ internal sealed record ListedMember
 
     public bool PendingRestart { get; init; }
 
-    /// <summary>By parameter: <c>old_value</c> and <c>new_value</c>; empty when not published.</summary>
+    /// <summary>
+    /// Maps each parameter to its <c>old_value</c> and <c>new_value</c>. Empty if none was published.
+    /// </summary>
     public JsonObject PendingRestartReason { get; init; } = [];
     public JsonObject ScheduledRestart { get; init; } = [];
     public JsonObject Tags { get; init; } = [];
 
-    /// <summary>How much of its copy is there while it is made; null: none is, or it runs Patroni.</summary>
+    /// <summary>
+    /// The bytes received by a running base backup. Null if none is running or the member runs Patroni.
+    /// </summary>
     public long? CopiedBytes { get; init; }
 
-    /// <summary>What it cannot mend by itself, as a sentence; empty: nothing, or it runs Patroni.</summary>
+    /// <summary>
+    /// A problem that needs the operator's attention. Empty if there is none or the member runs Patroni.
+    /// </summary>
     public string Trouble { get; init; } = "";
 
-    /// <summary>The member to cascade from; nobody: from the leader.</summary>
+    /// <summary>The <c>replicatefrom</c> tag. If it is not set, the member replicates from the leader.</summary>
     public NodeName ReplicateFrom { get; init; }
 
-    /// <summary>The position is unknown for a leader, because lags are measured against the leader's own position.</summary>
+    /// <summary>Builds the table entry from a member key.</summary>
     public static ListedMember From(Member member, ClusterState cluster, ClusterConfig config)
     {
         var published = StoredJson.Object(member.Raw);
@@ -50,7 +58,7 @@ internal sealed record ListedMember
         var address = MemberAddress.Of(member);
         var (received, replayed) = Positions(member);
         var own = published["haagent"] as JsonObject;
-        return new()
+        return new ListedMember
         {
             Name = member.Name.Value,
             Role = role,
@@ -71,18 +79,25 @@ internal sealed record ListedMember
         };
     }
 
-    private static string RoleOf(Member member, bool isLeader, ClusterState cluster, ClusterConfig config) =>
-        isLeader
-            ? config.IsStandbyCluster
-                ? "standby_leader"
-                : "leader"
-            : !config.IsSynchronousMode || !SyncNames.IsVoter(cluster.Sync, member.Name)
-                ? "replica"
-                : config.IsQuorumMode
-                    ? "quorum_standby"
-                    : "sync_standby";
+    private static string RoleOf(Member member, bool isLeader, ClusterState cluster, ClusterConfig config)
+    {
+        if (isLeader)
+        {
+            return config.IsStandbyCluster ? "standby_leader" : "leader";
+        }
 
-    /// <summary>Some members publish only one position. It is shown as received or replayed, depending on their state.</summary>
+        if (!config.IsSynchronousMode || !SyncNames.IsVoter(cluster.Sync, member.Name))
+        {
+            return "replica";
+        }
+
+        return config.IsQuorumMode ? "quorum_standby" : "sync_standby";
+    }
+
+    /// <summary>
+    /// Returns the receive and replay LSNs. If a member publishes only <c>xlog_location</c>, that is the receive LSN
+    /// while the member is streaming and the replay LSN otherwise.
+    /// </summary>
     private static (Lsn Received, Lsn Replayed) Positions(Member member)
     {
         if (member.ReceiveLsn.IsKnown || member.ReplayLsn.IsKnown || !member.Position.IsKnown)

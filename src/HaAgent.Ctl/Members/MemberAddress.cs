@@ -3,13 +3,13 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Members;
 
-/// <summary>Where a member's PostgreSQL listens, from its <c>conn_url</c>.</summary>
-/// <param name="Host">IPv6 without brackets.</param>
+/// <summary>The address of a member's PostgreSQL server, taken from its <c>conn_url</c>.</summary>
+/// <param name="Host">A host name or an IP address. An IPv6 address has no brackets.</param>
 internal sealed record MemberAddress(string Host, int Port)
 {
     private const int DefaultPort = 5432;
 
-    /// <returns>Null when the member published none that can be read.</returns>
+    /// <summary>Returns the member's address, or null if its <c>conn_url</c> is missing or invalid.</summary>
     public static MemberAddress? Of(Member member)
     {
         var url = member.ConnUrl ?? "";
@@ -19,10 +19,10 @@ internal sealed record MemberAddress(string Host, int Port)
             return null;
         }
 
-        var authority = url[(scheme + 3)..].Split('/', '?')[0];
+        var authority = url[(scheme + "://".Length)..].Split('/', '?')[0];
         authority = authority[(authority.LastIndexOf('@') + 1)..];
         return ValueParsers.HostAndPort(authority, DefaultPort) is var (host, port) && host.Length > 0
-            ? new(host, port)
+            ? new MemberAddress(host, port)
             : null;
     }
 }

@@ -3,33 +3,39 @@ using HaAgent.Ctl.CommandLine;
 
 namespace HaAgent.Ctl.Members;
 
-/// <summary>Which members a command means (cli.md 6).</summary>
+/// <summary>Selects the members that a command applies to, by the rules of <c>patronictl</c>.</summary>
 internal static class MemberSelection
 {
-    /// <param name="role">One of the role option's choices.</param>
+    /// <summary>Returns the members that have a role.</summary>
+    /// <param name="role">One of the values of <c>--role</c>.</param>
     public static Member[] WithRole(ClusterState cluster, string role) =>
         [.. cluster.Members.Where(member => Has(role, member, member.Name == cluster.LeaderName))];
 
-    /// <summary>The leader, then the others by name: the order in which members are asked about the whole cluster.</summary>
+    /// <summary>
+    /// Returns the leader followed by the other members in name order. Cluster-wide requests try the members in this
+    /// order.
+    /// </summary>
     public static Member[] LeaderFirst(ClusterState cluster) =>
         [.. cluster.Members.OrderBy(member => member.Name == cluster.LeaderName ? 0 : 1)];
 
-    /// <summary>By <c>-r</c> or <c>-m</c>; null: not given.</summary>
-    /// <exception cref="CtlException">Both were given.</exception>
+    /// <summary>Returns the values of <c>--role</c> and <c>--member</c>, each null if absent.</summary>
+    /// <exception cref="CtlException">Both options were given.</exception>
     public static (string? Role, string? Member) RoleOrMember(ParsedArguments args) =>
         args.Has(CommonOptions.Role) && args.Has(CommonOptions.Member)
             ? throw new CtlException("--role and --member are mutually exclusive options")
             : (args.Text(CommonOptions.Role), args.Text(CommonOptions.Member));
 
-    /// <param name="role">Counts where no member is named.</param>
+    /// <summary>
+    /// Returns the named member or, if <paramref name="member"/> is null, the members that have the role.
+    /// </summary>
     public static IEnumerable<Member> Candidates(ClusterState cluster, string? role, string? member) =>
         member is null
             ? WithRole(cluster, role ?? "any")
             : cluster.Members.Where(candidate => candidate.Name.Value == member);
 
-    /// <summary>The members that an action is for; the table is printed on the way.</summary>
-    /// <exception cref="CtlException">There are none.</exception>
-    public static Member[] Choose(CtlContext ctl, ClusterState cluster, string name, MembersAsked asked)
+    /// <summary>Prints the member table and returns the members that match the filter.</summary>
+    /// <exception cref="CtlException">No member matches.</exception>
+    public static Member[] Choose(CtlContext context, ClusterState cluster, string name, MembersAsked asked)
     {
         var eligible = WithRole(cluster, asked.Role);
         if (eligible.Length == 0 && asked.Names.Length == 0)
@@ -37,30 +43,38 @@ internal static class MemberSelection
             throw new CtlException($"{name} cluster doesn't have any members");
         }
 
-        ctl.Terminal.Out.Write(MemberTable.Render(cluster, name));
+        context.Terminal.Out.Write(MemberTable.Render(cluster, name));
         if (asked.Names.Length == 0)
         {
             return eligible;
         }
 
         Member[] chosen = [.. eligible.Where(member => asked.Names.Contains(member.Name.Value))];
-        return chosen.Length > 0
-            ? chosen
-            : throw new CtlException(
-                $"No {(asked.IsRoleFixed ? asked.Role : $"'{asked.Role}'")} among provided members"
-            );
+        if (chosen.Length == 0)
+        {
+            var role = asked.IsRoleFixed ? asked.Role : $"'{asked.Role}'";
+            throw new CtlException($"No {role} among provided members");
+        }
+
+        return chosen;
     }
 
-    /// <param name="action">As the question calls it, e.g. <c>reload</c>.</param>
-    /// <exception cref="CtlException">The operator said no.</exception>
+    /// <summary>Asks the operator to confirm an action on the members.</summary>
+    /// <param name="action">The verb in the prompt, such as <c>reload</c>.</param>
+    /// <exception cref="CtlException">The operator declined.</exception>
     public static async Task ConfirmAsync(
-        CtlContext ctl,
+        CtlContext context,
         string action,
         IEnumerable<Member> members,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
-        if (!await ctl.Prompts.ConfirmAsync($"Are you sure you want to {action} members {Names(members)}?", stop))
+        if (
+            !await context.Prompts.ConfirmAsync(
+                $"Are you sure you want to {action} members {Names(members)}?",
+                cancellationToken
+            )
+        )
         {
             throw new CtlException($"Aborted {action}");
         }
@@ -80,12 +94,12 @@ internal static class MemberSelection
         };
 }
 
-/// <summary>The members that the operator asked for.</summary>
-/// <param name="Names">Empty: all with the role.</param>
-/// <param name="IsRoleFixed">The command is for members with this role only; the operator did not name it.</param>
+/// <summary>The role and the member names given on the command line.</summary>
+/// <param name="Names">If empty, all members with the role match.</param>
+/// <param name="IsRoleFixed">Whether the role is implied by the command instead of given with <c>--role</c>.</param>
 internal sealed record MembersAsked(string Role, string[] Names, bool IsRoleFixed = false)
 {
-    /// <summary>By the usual option and argument.</summary>
+    /// <summary>Reads the filter from <c>--role</c> and the member name arguments.</summary>
     public static MembersAsked By(ParsedArguments args) =>
         new(args.Text(CommonOptions.Role) ?? "any", args.All(CommonOptions.Members));
 }

@@ -8,11 +8,12 @@ using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Members;
 
-/// <summary>The member table, and what stands below it (cli.md 5).</summary>
+/// <summary>Renders the member table and its footer in the format of <c>patronictl list</c>.</summary>
 internal sealed class MemberTable
 {
     private const int DefaultPort = 5432;
     private const int LongestReason = 50;
+    private const double BytesPerMebibyte = 1024 * 1024;
 
     private readonly ClusterState _cluster;
     private readonly ClusterConfig _config;
@@ -70,63 +71,68 @@ internal sealed class MemberTable
             { } identifier => identifier,
         };
 
-    private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> Columns()
+    private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> Columns() =>
+        GetStandardColumns().Concat(GetOptionalColumns());
+
+    private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> GetStandardColumns()
     {
         if (!_format.IsTable())
         {
-            yield return (new("Cluster"), _ => _name);
+            yield return (new Column("Cluster"), _ => _name);
         }
 
-        yield return (new("Member"), member => member.Name);
-        yield return (new("Host"), Host);
-        yield return (new("Role"), member => RoleText(member.Role));
-        yield return (new("State", Painted: _coloured ? Colour.OfState : null), member => member.State);
-        yield return (new("TL", AlignRight: true), member => member.Timeline.IsKnown ? member.Timeline.Value : "");
-        yield return (new("Receive LSN", AlignRight: true), member => LsnText(member, member.Received));
-        yield return (new(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true), member =>
-            Lag(member, member.Received)
-        );
-        yield return (new("Replay LSN", AlignRight: true), member => LsnText(member, member.Replayed));
-        yield return (new(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true), member =>
-            Lag(member, member.Replayed)
-        );
+        var timeline = new Column("TL", AlignRight: true);
+        var receiveLag = new Column(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true);
+        var replayLag = new Column(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true);
+        yield return (new Column("Member"), member => member.Name);
+        yield return (new Column("Host"), Host);
+        yield return (new Column("Role"), member => RoleText(member.Role));
+        yield return (new Column("State", Painted: _coloured ? Colour.OfState : null), member => member.State);
+        yield return (timeline, member => member.Timeline.IsKnown ? member.Timeline.Value : "");
+        yield return (new Column("Receive LSN", AlignRight: true), member => LsnText(member, member.Received));
+        yield return (receiveLag, member => Lag(member, member.Received));
+        yield return (new Column("Replay LSN", AlignRight: true), member => LsnText(member, member.Replayed));
+        yield return (replayLag, member => Lag(member, member.Replayed));
+    }
 
+    private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> GetOptionalColumns()
+    {
         if (Shown(member => member.PendingRestart))
         {
-            yield return (new("Pending restart"), member => member.PendingRestart ? "*" : "");
+            yield return (new Column("Pending restart"), member => member.PendingRestart ? "*" : "");
         }
 
         if (Shown(member => member.PendingRestartReason.Count > 0))
         {
-            yield return (new("Pending restart reason"), Reasons);
+            yield return (new Column("Pending restart reason"), Reasons);
         }
 
         if (Shown(member => member.ScheduledRestart.Count > 0))
         {
-            yield return (new("Scheduled restart"), ScheduledRestart);
+            yield return (new Column("Scheduled restart"), FormatScheduledRestart);
         }
 
         if (Shown(member => member.Tags.Count > 0))
         {
-            yield return (new("Tags"), Tags);
+            yield return (new Column("Tags"), Tags);
         }
 
         if (!_format.IsTable() && !_cluster.RecreatedSlots.Slots.IsEmpty)
         {
             var names = string.Join(", ", _cluster.RecreatedSlots.Slots.Select(slot => slot.Name));
-            yield return (new("Recreated slots"), _ => names);
+            yield return (new Column("Recreated slots"), _ => names);
         }
 
         if (!_format.IsTable() && !_cluster.Unreadable.IsEmpty)
         {
             var keys = string.Join(", ", _cluster.Unreadable.Select(record => record.Key));
-            yield return (new("Unreadable records"), _ => keys);
+            yield return (new Column("Unreadable records"), _ => keys);
         }
 
-        // In a table it would make every row too long.
+        // The table formats show problems in the footer instead, because a column would make the rows too wide.
         if (!_format.IsTable() && _members.Any(member => member.Trouble.Length > 0))
         {
-            yield return (new("Trouble"), member => member.Trouble);
+            yield return (new Column("Trouble"), member => member.Trouble);
         }
     }
 
@@ -136,20 +142,33 @@ internal sealed class MemberTable
         _addressed.Any(member => member.Port != DefaultPort)
         || _addressed.DistinctBy(member => member.Host).Count() < _addressed.Count;
 
-    private JsonNode Host(ListedMember member) =>
-        member.Host is null ? ""
-        : WithPorts ? string.Create(CultureInfo.InvariantCulture, $"{member.Host}:{member.Port}")
-        : member.Host;
+    private JsonNode Host(ListedMember member)
+    {
+        if (member.Host is null)
+        {
+            return "";
+        }
+
+        return WithPorts ? string.Create(CultureInfo.InvariantCulture, $"{member.Host}:{member.Port}") : member.Host;
+    }
 
     private static string RoleText(string role) =>
         string.Join(' ', role.Split('_').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 
-    private static JsonNode LsnText(ListedMember member, Lsn lsn) =>
-        member.IsLeader ? ""
-        : lsn.IsKnown ? lsn.ToString()
-        : "unknown";
+    private static JsonNode LsnText(ListedMember member, Lsn lsn)
+    {
+        if (member.IsLeader)
+        {
+            return "";
+        }
 
-    /// <summary>Mebibytes behind the position that the leader last published, rounded half to even; nothing when not known.</summary>
+        return lsn.IsKnown ? lsn.ToString() : "unknown";
+    }
+
+    /// <summary>
+    /// Returns the lag behind the leader's last published LSN in MiB, rounded half to even. The cell is empty for the
+    /// leader and for an unknown LSN.
+    /// </summary>
     private JsonNode Lag(ListedMember member, Lsn lsn)
     {
         if (member.IsLeader || !lsn.IsKnown)
@@ -158,7 +177,7 @@ internal sealed class MemberTable
         }
 
         var bytes = Math.Max(0, _cluster.Status.Optime.AheadOf(lsn).Value);
-        return (long)Math.Round(bytes / 1024.0 / 1024.0, MidpointRounding.ToEven);
+        return (long)Math.Round(bytes / BytesPerMebibyte, MidpointRounding.ToEven);
     }
 
     private JsonNode Reasons(ListedMember member) => string.Join('\n', member.PendingRestartReason.Select(Reason));
@@ -172,7 +191,7 @@ internal sealed class MemberTable
         return PrintableText.Escape(isHidden ? $"{parameter.Key}: [hidden - too long]" : reason);
     }
 
-    private static JsonNode ScheduledRestart(ListedMember member)
+    private static JsonNode FormatScheduledRestart(ListedMember member)
     {
         var schedule = PrintableText.Escape(ValueParsers.Text(member.ScheduledRestart["schedule"]) ?? "");
         return ValueParsers.Text(member.ScheduledRestart["postgres_version"]) is { } version
@@ -196,7 +215,7 @@ internal sealed class MemberTable
         {
             yield return string.Create(
                 CultureInfo.InvariantCulture,
-                $" {member.Name}: is being copied, {copied / 1_000_000:N0} MB are there\n"
+                $" {member.Name}: base backup in progress, {copied / 1_000_000:N0} MB copied\n"
             );
         }
 

@@ -2,10 +2,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Ctl.Members;
 
-/// <summary>Members in the order of who replicates from whom (cli.md 5, topology).</summary>
+/// <summary>Orders members as a replication tree for the <c>topology</c> command.</summary>
 internal static class MemberTree
 {
-    /// <summary>The names carry their indentation. Members that replicate from each other in a circle are left out.</summary>
+    /// <summary>
+    /// Returns the members in tree order, with their names indented. Members in a replication loop are omitted.
+    /// </summary>
     public static IEnumerable<ListedMember> Arrange(IReadOnlyList<ListedMember> members)
     {
         var root = members.FirstOrDefault(member => member.Role.EndsWith("leader", StringComparison.Ordinal));
@@ -21,7 +23,7 @@ internal static class MemberTree
     private static IEnumerable<ListedMember> Below(NodeName parent, int level, ILookup<NodeName, ListedMember> below) =>
         below[parent]
             .SelectMany(member =>
-                Below(new(member.Name), level + 1, below)
+                Below(new NodeName(member.Name), level + 1, below)
                     .Prepend(member with { Name = new string(' ', 2 * (level - 1)) + "+ " + member.Name })
             );
 }

@@ -3,7 +3,10 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Ctl.Members;
 
-/// <summary>Names under <c>/sync</c>: compared as PostgreSQL compares them, without case.</summary>
+/// <summary>
+/// Looks up members in the <c>/sync</c> key. Names are compared case-insensitively, as in
+/// <c>synchronous_standby_names</c>.
+/// </summary>
 internal static class SyncNames
 {
     public static bool IsVoter(SyncState sync, NodeName name) =>
@@ -11,5 +14,8 @@ internal static class SyncNames
 
     public static bool IsLeaderOrVoter(SyncState sync, string name) =>
         sync.IsActive
-        && (string.Equals(sync.Leader.Value, name, StringComparison.OrdinalIgnoreCase) || IsVoter(sync, new(name)));
+        && (
+            string.Equals(sync.Leader.Value, name, StringComparison.OrdinalIgnoreCase)
+            || IsVoter(sync, new NodeName(name))
+        );
 }

@@ -4,20 +4,24 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Output;
 
-/// <param name="Title">Also the key in machine formats.</param>
-/// <param name="Painted">Colours a cell of a table; null: plain.</param>
+/// <summary>A column of a <see cref="Listing"/>.</summary>
+/// <param name="Title">The column heading, which is also the key in JSON and YAML.</param>
+/// <param name="Painted">Adds color to a cell in the table formats, or null for no color.</param>
 internal sealed record Column(string Title, bool AlignRight = false, Func<string, string>? Painted = null);
 
-/// <summary>Rows under titled columns, in any format. A cell is a JSON value; null prints as <c>None</c>.</summary>
+/// <summary>
+/// Tabular data that can be rendered in any output format. Each cell is a JSON value. Null is printed as <c>None</c> in
+/// the text formats.
+/// </summary>
 internal sealed record Listing(Column[] Columns, IReadOnlyList<JsonNode?[]> Rows)
 {
-    /// <summary>Written over the top rule of a table; empty: none.</summary>
+    /// <summary>The title in the top border of a table, or empty for none.</summary>
     public string Title { get; init; } = "";
 
-    /// <summary>Machine formats leave out keys whose value is the empty string.</summary>
+    /// <summary>Whether JSON and YAML omit keys whose value is the empty string.</summary>
     public bool OmitEmpty { get; init; }
 
-    /// <summary>Stands between the columns of tsv.</summary>
+    /// <summary>The column delimiter of the TSV format.</summary>
     public string Delimiter { get; init; } = "\t";
 
     public string Render(OutputFormat format) =>

@@ -4,7 +4,9 @@ internal enum OutputFormat
 {
     Pretty,
 
-    /// <summary>As pretty, members as a tree; only through the verb of that name.</summary>
+    /// <summary>
+    /// Like <see cref="Pretty"/>, but with the members as a tree. Only the <c>topology</c> command uses it.
+    /// </summary>
     Topology,
     Tsv,
     Json,
@@ -13,7 +15,8 @@ internal enum OutputFormat
 
 internal static class OutputFormats
 {
-    /// <param name="name">One of the option's choices; null: the default.</param>
+    /// <summary>Parses the value of <c>--format</c>.</summary>
+    /// <param name="name">A value that the parser has validated, or null for the default.</param>
     public static OutputFormat Parse(string? name) =>
         name switch
         {
@@ -24,7 +27,7 @@ internal static class OutputFormats
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    /// <summary>For <c>query</c>, which does not check the name: what is no other format is tsv.</summary>
+    /// <summary>Parses the <c>--format</c> of <c>query</c>, which treats an unknown name as TSV.</summary>
     public static OutputFormat ParseLeniently(string? name) =>
         name switch
         {
@@ -33,6 +36,6 @@ internal static class OutputFormats
             _ => OutputFormat.Tsv,
         };
 
-    /// <summary>For people, not for programs.</summary>
+    /// <summary>Whether the format is a bordered table for humans, as opposed to a machine-readable format.</summary>
     public static bool IsTable(this OutputFormat format) => format is OutputFormat.Pretty or OutputFormat.Topology;
 }

@@ -3,14 +3,14 @@ using HaAgent.Ctl.Sql;
 
 namespace HaAgent.Ctl.Output;
 
-/// <summary>What <c>query</c> prints: rows, or one row that says why there are none (cli.md 7.3).</summary>
+/// <summary>Renders the result or the error of the <c>query</c> command in the format of <c>patronictl</c>.</summary>
 internal sealed class QueryOutput(OutputFormat format, string delimiter)
 {
     public string Render(SqlAnswer.Rows answer)
     {
         if (answer.Columns.Length == 0 && format is OutputFormat.Tsv or OutputFormat.Pretty)
         {
-            return ""; // no result: not even a line of titles
+            return ""; // the statement has no result set, so omit the header too
         }
 
         return new Listing([.. answer.Columns.Select(title => new Column(title))], answer.Values)
@@ -19,13 +19,15 @@ internal sealed class QueryOutput(OutputFormat format, string delimiter)
         }.Render(format);
     }
 
-    /// <summary>Without titles, where the format can do without.</summary>
+    /// <summary>
+    /// Renders an error as one row with a timestamp. As in <c>patronictl</c>, JSON and YAML show only an empty object.
+    /// </summary>
     public string RenderFailure(string at, string message) =>
         format switch
         {
             OutputFormat.Tsv => $"{at}{delimiter}{message}\n",
             OutputFormat.Pretty => new Listing(
-                [new("Field 1"), new("Field 2")],
+                [new Column("Field 1"), new Column("Field 2")],
                 [
                     [at, message],
                 ]

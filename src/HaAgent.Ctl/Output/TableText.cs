@@ -3,9 +3,24 @@ using System.Text;
 
 namespace HaAgent.Ctl.Output;
 
-/// <summary>A bordered table in plain characters (cli.md 4.1).</summary>
+/// <summary>Renders a table with ASCII borders in the format of <c>patronictl</c>.</summary>
 internal static class TableText
 {
+    /// <summary>The ranges of Unicode code points that take two terminal columns.</summary>
+    private static readonly (int First, int Last)[] WideRanges =
+    [
+        (0x1100, 0x115F),
+        (0x2E80, 0x303E),
+        (0x3041, 0xA4CF),
+        (0xAC00, 0xD7A3),
+        (0xF900, 0xFAFF),
+        (0xFE30, 0xFE6F),
+        (0xFF00, 0xFF60),
+        (0xFFE0, 0xFFE6),
+        (0x1F300, 0x1FAFF),
+        (0x20000, 0x3FFFD),
+    ];
+
     public static string Render(Column[] columns, IReadOnlyList<string[]> rows, string title)
     {
         var header = columns.Select(column => column.Title).ToArray();
@@ -33,39 +48,20 @@ internal static class TableText
         return table.ToString();
     }
 
-    /// <summary>Columns on a screen: most East Asian characters take two, combining marks none.</summary>
-    internal static int DisplayWidth(string text) =>
-        text.EnumerateRunes()
-            .Sum(rune =>
-                rune.Value switch
-                {
-                    _ when Rune.GetUnicodeCategory(rune)
-                            is UnicodeCategory.NonSpacingMark
-                                or UnicodeCategory.EnclosingMark
-                                or UnicodeCategory.Format => 0,
-                    >= 0x1100
-                    and <= 0x115F
-                    or >= 0x2E80
-                    and <= 0x303E
-                    or >= 0x3041
-                    and <= 0xA4CF
-                    or >= 0xAC00
-                    and <= 0xD7A3
-                    or >= 0xF900
-                    and <= 0xFAFF
-                    or >= 0xFE30
-                    and <= 0xFE6F
-                    or >= 0xFF00
-                    and <= 0xFF60
-                    or >= 0xFFE0
-                    and <= 0xFFE6
-                    or >= 0x1F300
-                    and <= 0x1FAFF
-                    or >= 0x20000
-                    and <= 0x3FFFD => 2,
-                    _ => 1,
-                }
-            );
+    /// <summary>Returns the number of terminal columns that the text occupies.</summary>
+    internal static int DisplayWidth(string text) => text.EnumerateRunes().Sum(GetRuneWidth);
+
+    /// <summary>Returns 0 for combining marks, 2 for most East Asian characters and emoji, and 1 otherwise.</summary>
+    private static int GetRuneWidth(Rune rune)
+    {
+        var category = Rune.GetUnicodeCategory(rune);
+        if (category is UnicodeCategory.NonSpacingMark or UnicodeCategory.EnclosingMark or UnicodeCategory.Format)
+        {
+            return 0;
+        }
+
+        return WideRanges.Any(range => rune.Value >= range.First && rune.Value <= range.Last) ? 2 : 1;
+    }
 
     private static int Width(string cell) => cell.Split('\n').Max(DisplayWidth);
 

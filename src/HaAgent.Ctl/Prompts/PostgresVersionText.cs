@@ -2,12 +2,13 @@ using System.Globalization;
 
 namespace HaAgent.Ctl.Prompts;
 
-/// <summary>A PostgreSQL version as the members' <c>POST /restart</c> takes it (rest-api.md 10.3).</summary>
+/// <summary>Validates a PostgreSQL version in the format that <c>POST /restart</c> accepts.</summary>
 internal static class PostgresVersionText
 {
     private const int FirstWithTwoParts = 10;
 
-    /// <exception cref="CtlException">Neither <c>X.Y</c> from 10 on nor <c>X.Y.Z</c>.</exception>
+    /// <summary>Accepts <c>X.Y.Z</c>, and <c>X.Y</c> for version 10 and later.</summary>
+    /// <exception cref="CtlException">The version has another format.</exception>
     public static void Check(string version)
     {
         var parts = version.Split('.');

@@ -1,15 +1,23 @@
 namespace HaAgent.Ctl.Prompts;
 
-/// <summary>Questions to the operator (cli.md 3). They are asked on stdout whether or not somebody sits there.</summary>
+/// <summary>
+/// Prompts the operator for input. Like <c>patronictl</c>, it prompts on stdout even if that is not a terminal.
+/// </summary>
 internal sealed class Prompter(Terminal terminal)
 {
-    /// <summary>A value; an empty answer means <paramref name="whenEmpty"/>, which is shown even when it is empty itself.</summary>
-    /// <param name="whenEmpty">Null: there is none, and an empty answer is asked again.</param>
-    public async Task<string> AskAsync(string text, string? whenEmpty, CancellationToken stop)
+    /// <summary>Prompts for a value.</summary>
+    /// <param name="whenEmpty">
+    /// The default, which the prompt shows even if it is empty. If it is null, the prompt is repeated until the input
+    /// is not empty.
+    /// </param>
+    public async Task<string> AskAsync(string text, string? whenEmpty, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var answer = await AnswerAsync(whenEmpty is null ? $"{text}: " : $"{text} [{whenEmpty}]: ", stop);
+            var answer = await AnswerAsync(
+                whenEmpty is null ? $"{text}: " : $"{text} [{whenEmpty}]: ",
+                cancellationToken
+            );
             if (answer.Length > 0)
             {
                 return answer;
@@ -22,14 +30,14 @@ internal sealed class Prompter(Terminal terminal)
         }
     }
 
-    /// <summary>A value that does not appear on the screen; an empty answer is asked again.</summary>
-    public async Task<string> AskSecretAsync(string text, CancellationToken stop)
+    /// <summary>Prompts for a value without echoing it, until the input is not empty.</summary>
+    public async Task<string> AskSecretAsync(string text, CancellationToken cancellationToken)
     {
         while (true)
         {
-            await QuestionAsync($"{text}: ", stop);
-            var answer = await terminal.ReadSecretAsync(stop) ?? throw new AbortedException();
-            terminal.Line(""); // the operator's own line break was not shown
+            await QuestionAsync($"{text}: ", cancellationToken);
+            var answer = await terminal.ReadSecretAsync(cancellationToken) ?? throw new AbortedException();
+            terminal.Line(""); // the newline that the operator typed was not echoed
             if (answer.Length > 0)
             {
                 return answer;
@@ -37,12 +45,12 @@ internal sealed class Prompter(Terminal terminal)
         }
     }
 
-    /// <summary>Yes or no; an empty answer is no.</summary>
-    public async Task<bool> ConfirmAsync(string text, CancellationToken stop)
+    /// <summary>Asks a yes/no question. The default is no.</summary>
+    public async Task<bool> ConfirmAsync(string text, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var answer = await AnswerAsync($"{text} [y/N]: ", stop);
+            var answer = await AnswerAsync($"{text} [y/N]: ", cancellationToken);
             switch (answer.Trim().ToLowerInvariant())
             {
                 case "y" or "yes":
@@ -56,15 +64,15 @@ internal sealed class Prompter(Terminal terminal)
         }
     }
 
-    private async Task<string> AnswerAsync(string question, CancellationToken stop)
+    private async Task<string> AnswerAsync(string question, CancellationToken cancellationToken)
     {
-        await QuestionAsync(question, stop);
-        return await terminal.ReadLineAsync(stop) ?? throw new AbortedException();
+        await QuestionAsync(question, cancellationToken);
+        return await terminal.ReadLineAsync(cancellationToken) ?? throw new AbortedException();
     }
 
-    private async Task QuestionAsync(string question, CancellationToken stop)
+    private async Task QuestionAsync(string question, CancellationToken cancellationToken)
     {
         await terminal.Out.WriteAsync(question);
-        await terminal.Out.FlushAsync(stop);
+        await terminal.Out.FlushAsync(cancellationToken);
     }
 }

@@ -3,15 +3,18 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Prompts;
 
-/// <summary>Points in time as operators type them.</summary>
+/// <summary>Parses the time of a scheduled restart or switchover.</summary>
 internal static class ScheduleText
 {
-    /// <summary>An hour from now, for a prompt.</summary>
+    /// <summary>Returns the time one hour from now, as an example for a prompt.</summary>
     public static string Example(TimeProvider clock) =>
         clock.GetLocalNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm", CultureInfo.InvariantCulture);
 
-    /// <summary>Null for <c>now</c> or nothing. A time without a zone is local; one without a date is today's.</summary>
-    /// <exception cref="CtlException">It cannot be read, or is outside of <see cref="ScheduleRange"/>.</exception>
+    /// <summary>Parses a time. The time zone defaults to the local one, and the date to today.</summary>
+    /// <returns>Null if the text is empty or <c>now</c>.</returns>
+    /// <exception cref="CtlException">
+    /// The text is not a valid time, or is outside <see cref="ScheduleRange"/>.
+    /// </exception>
     public static DateTimeOffset? Parse(string? text, TimeProvider clock)
     {
         if (string.IsNullOrEmpty(text) || text == "now")
@@ -38,7 +41,7 @@ internal static class ScheduleText
         }
 
         var local = read.Date == DateTime.MinValue ? clock.GetLocalNow().Date + read.TimeOfDay : read;
-        return Bounded(new(local, clock.LocalTimeZone.GetUtcOffset(local)), text);
+        return Bounded(new DateTimeOffset(local, clock.LocalTimeZone.GetUtcOffset(local)), text);
     }
 
     private static DateTimeOffset Bounded(DateTimeOffset at, string text) =>

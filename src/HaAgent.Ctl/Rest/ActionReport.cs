@@ -3,16 +3,18 @@ using HaAgent.Core.Cluster;
 
 namespace HaAgent.Ctl.Rest;
 
-/// <summary>One line for each member that was asked for something, and in the end a complaint if some could not be asked.</summary>
-internal sealed class ActionReport(CtlContext ctl)
+/// <summary>
+/// Prints one result line for each member of a multi-member command, and tracks the members that were unreachable.
+/// </summary>
+internal sealed class ActionReport(CtlContext context)
 {
     private const int FirstRefusal = 400;
     private readonly List<string> _unreached = [];
 
-    /// <summary>Any answer that is no refusal is a success.</summary>
-    /// <param name="action">As the line calls it, e.g. <c>restart</c>.</param>
-    /// <param name="silent">Says nothing about a success.</param>
-    /// <returns>Did the member do it?</returns>
+    /// <summary>Prints the result of a request, treating any status code below 400 as success.</summary>
+    /// <param name="action">The name of the action in the output, such as <c>restart</c>.</param>
+    /// <param name="silent">Whether to omit the success message.</param>
+    /// <returns>Whether the request succeeded.</returns>
     public bool Tell(Member member, string action, ApiAnswer answer, bool silent = false)
     {
         var done = answer is ApiAnswer.Answered { Code: < FirstRefusal };
@@ -24,10 +26,11 @@ internal sealed class ActionReport(CtlContext ctl)
         return done;
     }
 
-    /// <param name="said">What the answer means; null: that the member refused.</param>
+    /// <summary>Prints the result of a request with a custom message.</summary>
+    /// <param name="said">The message for the member's response, or null for the standard failure message.</param>
     public void Tell(Member member, string action, ApiAnswer answer, string? said)
     {
-        ctl.Terminal.Line(
+        context.Terminal.Line(
             answer switch
             {
                 ApiAnswer.Answered when said is not null => said,
@@ -36,7 +39,7 @@ internal sealed class ActionReport(CtlContext ctl)
                     $"Failed: {action} for member {member.Name}, status code={code}, ({body})"
                 ),
                 ApiAnswer.Unreachable(var why) => $"Failed: {action} for member {member.Name}, {why}",
-                ApiAnswer.Silent silent => $"Failed: {action} for member {member.Name}, {silent.Why}",
+                ApiAnswer.Silent timedOut => $"Failed: {action} for member {member.Name}, {timedOut.Why}",
                 _ => throw new System.Diagnostics.UnreachableException(),
             }
         );
@@ -46,13 +49,15 @@ internal sealed class ActionReport(CtlContext ctl)
         }
     }
 
-    /// <exception cref="CtlException">A member could not be asked: the command as a whole has failed.</exception>
+    /// <summary>Fails the command if any member was unreachable.</summary>
+    /// <exception cref="CtlException">At least one member was unreachable or timed out.</exception>
     public void End()
     {
         if (_unreached.Count > 0)
         {
+            var names = string.Join(", ", _unreached.Distinct());
             throw new CtlException(
-                $"Could not reach {string.Join(", ", _unreached.Distinct())}: check that the agents run, and the ctl settings."
+                $"Could not reach {names}: check that the agents are running, and check the ctl settings."
             );
         }
     }

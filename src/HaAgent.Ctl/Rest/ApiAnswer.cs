@@ -1,18 +1,20 @@
 namespace HaAgent.Ctl.Rest;
 
-/// <summary>How a call to a member's REST server ended.</summary>
+/// <summary>The outcome of a request to a member's REST API.</summary>
 internal abstract record ApiAnswer
 {
     private ApiAnswer() { }
 
-    /// <summary>It answered, whatever it said.</summary>
+    /// <summary>The member responded, with any status code.</summary>
     public sealed record Answered(int Code, string Body) : ApiAnswer;
 
-    /// <summary>No connection, or it broke; the request may have arrived.</summary>
-    /// <param name="Why">For the operator.</param>
+    /// <summary>
+    /// The connection could not be established or was lost. In the second case the request may have arrived.
+    /// </summary>
+    /// <param name="Why">The error message for the operator.</param>
     public sealed record Unreachable(string Why) : ApiAnswer;
 
-    /// <summary>Connected, but silent past the deadline: the request is probably being worked on.</summary>
+    /// <summary>The member did not respond before the timeout. It is probably still executing the request.</summary>
     public sealed record Silent(TimeSpan WaitedFor) : ApiAnswer
     {
         public string Why => FormattableString.Invariant($"no answer within {WaitedFor.TotalSeconds:0} seconds");

@@ -1,3 +1,4 @@
+using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
@@ -11,26 +12,33 @@ using Polly.Retry;
 
 namespace HaAgent.Ctl.Rest;
 
-/// <summary>Calls to members' REST servers (cli.md 8).</summary>
+/// <summary>The HTTP client for the members' REST APIs.</summary>
 internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisposable
 {
-    /// <summary>For calls that the member answers at once.</summary>
+    /// <summary>The timeout for requests that a member handles immediately.</summary>
     public static readonly TimeSpan Promptly = TimeSpan.FromSeconds(30);
 
-    /// <summary>For calls that last as long as a restart of PostgreSQL: its shutdown checkpoint and its recovery may take very long.</summary>
+    /// <summary>
+    /// The timeout for long operations such as a restart, whose shutdown checkpoint and recovery can take hours.
+    /// </summary>
     public static readonly TimeSpan Patiently = TimeSpan.FromHours(6);
+
+    private const int MaxResponseBytes = 4 * 1024 * 1024;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Without a connection nothing was sent, so it is safe to ask again. An agent that restarts is back after a moment.</summary>
+    /// <summary>
+    /// Retries connection failures, which bridges a restart of the agent. This is safe because no request has been sent
+    /// yet.
+    /// </summary>
     private readonly ResiliencePipeline _untilConnected = new ResiliencePipelineBuilder { TimeProvider = clock }
         .AddRetry(
             new RetryStrategyOptions
             {
                 ShouldHandle = new PredicateBuilder()
                     .Handle<SocketException>()
-                    .Handle<HttpRequestException>(failure =>
-                        failure.HttpRequestError == HttpRequestError.ConnectionError
+                    .Handle<HttpRequestException>(exception =>
+                        exception.HttpRequestError == HttpRequestError.ConnectionError
                     ),
                 MaxRetryAttempts = 3,
                 Delay = TimeSpan.FromMilliseconds(200),
@@ -41,21 +49,22 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     private readonly HttpClient _http = new(Handler(settings))
     {
         Timeout = Timeout.InfiniteTimeSpan,
-        MaxResponseContentBufferSize = 4 << 20,
+        MaxResponseContentBufferSize = MaxResponseBytes,
     };
 
-    /// <summary>Read by the first request that needs them.</summary>
+    /// <summary>The credentials, which are loaded by the first request that needs them.</summary>
     public Lazy<BasicCredentials?> Credentials { get; init; } = new(settings.Authentication);
 
-    /// <param name="endpoint">Takes the place of the path in the member's <c>api_url</c>, e.g. <c>config</c>.</param>
-    /// <param name="patience">How long the member may work on it.</param>
+    /// <summary>Sends a request to a member. Network errors and timeouts are returned, not thrown.</summary>
+    /// <param name="endpoint">Replaces the path of the member's <c>api_url</c>, such as <c>config</c>.</param>
+    /// <param name="patience">The timeout for the whole request, including retries.</param>
     public async Task<ApiAnswer> SendAsync(
         HttpMethod method,
         Member member,
         string endpoint,
         JsonObject? body,
         TimeSpan patience,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         if (Url(member, endpoint) is not { } url)
@@ -76,20 +85,21 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         }
 
         using var deadline = new CancellationTokenSource(patience, clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
             return await _untilConnected.ExecuteAsync(ask => AskAsync(method, url, body, ask), either.Token);
         }
-        catch (Exception failure) when (failure is SocketException or HttpRequestException)
+        catch (Exception exception) when (exception is SocketException or HttpRequestException)
         {
-            return new ApiAnswer.Unreachable(PrintableText.Escape(Reason(failure)) + TlsAdvice(failure));
+            return new ApiAnswer.Unreachable(PrintableText.Escape(Reason(exception)) + TlsAdvice(exception));
         }
-        catch (OperationCanceledException) when (deadline.IsCancellationRequested && !stop.IsCancellationRequested)
+        catch (OperationCanceledException)
+            when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             return new ApiAnswer.Silent(patience);
         }
-        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             return new ApiAnswer.Unreachable(
                 FormattableString.Invariant(
@@ -101,13 +111,19 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
 
     public void Dispose() => _http.Dispose();
 
-    private async ValueTask<ApiAnswer> AskAsync(HttpMethod method, Uri url, JsonObject? body, CancellationToken stop)
+    private async ValueTask<ApiAnswer> AskAsync(
+        HttpMethod method,
+        Uri url,
+        JsonObject? body,
+        CancellationToken cancellationToken
+    )
     {
         using var request = Request(method, url, body);
-        using var response = await _http.SendAsync(request, stop);
+        using var response = await _http.SendAsync(request, cancellationToken);
 
-        // As bytes, because the client throws for an unknown charset. Commands print the text.
-        var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(stop));
+        // Read bytes, because ReadAsStringAsync throws for an unknown charset. Escape the text, because commands print
+        // it.
+        var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellationToken));
         var printable = PrintableText.Escape(text.Replace("\r\n", "\n", StringComparison.Ordinal), keep: "\n\t");
         return new ApiAnswer.Answered((int)response.StatusCode, printable);
     }
@@ -115,7 +131,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     private HttpRequestMessage Request(HttpMethod method, Uri url, JsonObject? body)
     {
         var request = new HttpRequestMessage(method, url);
-        request.Headers.UserAgent.Add(new("haagentctl", ProductVersion.Own));
+        request.Headers.UserAgent.Add(new ProductInfoHeaderValue("haagentctl", ProductVersion.Own));
         if (CredentialsFor(method) is { } who)
         {
             request.Headers.TryAddWithoutValidation("Authorization", who.ToHeader());
@@ -137,20 +153,20 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
             ? new UriBuilder(published.Scheme, published.Host, published.Port, endpoint).Uri
             : null;
 
-    private static string Reason(Exception failure) =>
-        failure.InnerException is { } cause && !failure.Message.Contains(cause.Message, StringComparison.Ordinal)
-            ? $"{failure.Message} {cause.Message}"
-            : failure.Message;
+    private static string Reason(Exception exception) =>
+        exception.InnerException is { } cause && !exception.Message.Contains(cause.Message, StringComparison.Ordinal)
+            ? $"{exception.Message} {cause.Message}"
+            : exception.Message;
 
-    private static string TlsAdvice(Exception failure) =>
-        failure.InnerException is AuthenticationException
-            ? " (ctl.cacert must hold the CA that signs the member's certificate, which must name the host of its api_url)"
+    private static string TlsAdvice(Exception exception) =>
+        exception.InnerException is AuthenticationException
+            ? " (ctl.cacert must hold the CA of the member's certificate, which must match the host in api_url)"
             : "";
 
     private static SocketsHttpHandler Handler(CtlOptions settings) =>
         new()
         {
-            UseProxy = false, // members are in the same network; Patroni uses no proxy either
+            UseProxy = false, // like Patroni, connect to members directly
             UseCookies = false,
             AllowAutoRedirect = false,
             ConnectTimeout = ConnectTimeout,

@@ -6,7 +6,7 @@ using HaAgent.Dcs.Etcd;
 
 namespace HaAgent.Ctl.Settings;
 
-/// <summary>The real ones: files and environment, and the store that they name.</summary>
+/// <summary>Loads the settings from files and environment variables, and connects to the DCS that they name.</summary>
 internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> environment, TimeProvider clock)
     : ICtlSources
 {

@@ -12,21 +12,24 @@ namespace HaAgent.Ctl.Settings;
 /// </remarks>
 internal sealed record CtlSettings
 {
-    /// <summary>The whole configuration: the store's section and the namespace are read from it.</summary>
+    /// <summary>The whole configuration, from which the DCS section and the namespace are read.</summary>
     public required JsonObject Configuration { get; init; }
 
-    /// <summary>The option <c>-k</c>.</summary>
+    /// <summary>Whether <c>--insecure</c> was given.</summary>
     public bool Insecure { get; init; }
 
-    /// <summary>For the location of systemd credentials.</summary>
+    /// <summary>The environment variables, which are needed to locate systemd credentials.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>The cluster meant when none is named; null when not set.</summary>
+    /// <summary>The default cluster name, or null if <c>scope</c> is not set.</summary>
     public string? Scope { get; init; }
 
     public bool HasCitus { get; init; }
 
-    /// <param name="insecure"><c>-k</c>; adds to <c>ctl.insecure</c>.</param>
+    /// <summary>Extracts the settings from the configuration.</summary>
+    /// <param name="insecure">
+    /// Whether <c>--insecure</c> was given. It has the same effect as <c>ctl.insecure</c>.
+    /// </param>
     public static CtlSettings From(JsonObject configuration, bool insecure) =>
         new()
         {

@@ -1,4 +1,4 @@
 namespace HaAgent.Ctl.Settings;
 
-/// <summary>What was given before the command; null: not given.</summary>
+/// <summary>The values of the options that precede the command. Null means that an option is absent.</summary>
 internal sealed record GlobalOptions(string? ConfigFile, string? DcsUrl, bool Insecure);

@@ -2,12 +2,14 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Settings;
 
-/// <summary>Where the client's configuration and its clusters come from.</summary>
+/// <summary>Provides the settings and the DCS connection. Tests replace it.</summary>
 internal interface ICtlSources
 {
-    /// <exception cref="ConfigurationException">The configuration cannot be used.</exception>
+    /// <summary>Loads the configuration and logs its warnings.</summary>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     CtlSettings LoadSettings(GlobalOptions options, CtlLog log);
 
-    /// <exception cref="ConfigurationException">No store that this version speaks is configured.</exception>
+    /// <summary>Creates a DCS client for the cluster named <paramref name="scope"/>.</summary>
+    /// <exception cref="ConfigurationException">No supported DCS is configured.</exception>
     IClusterStore Open(CtlSettings settings, string scope);
 }

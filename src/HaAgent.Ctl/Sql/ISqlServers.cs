@@ -2,19 +2,20 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Ctl.Sql;
 
-/// <summary>Members' PostgreSQL servers, as <c>query</c> needs them.</summary>
-/// <remarks>Only one file implements it and knows the driver, so no other command loads the driver.</remarks>
+/// <summary>Runs SQL on a member's PostgreSQL server for the <c>query</c> command.</summary>
+/// <remarks>The interface keeps Npgsql out of all other code, so that other commands do not load it.</remarks>
 internal interface ISqlServers
 {
-    /// <summary>One connection, one command text.</summary>
-    /// <exception cref="CtlException">An environment variable of the PostgreSQL client cannot be used.</exception>
-    Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken stop);
+    /// <summary>Opens a connection, runs the SQL and closes the connection.</summary>
+    /// <exception cref="CtlException">A libpq environment variable has an invalid value.</exception>
+    Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken cancellationToken);
 }
 
-/// <param name="User">Null: <c>PGUSER</c>, else the user of this process.</param>
-/// <param name="Password">Null: <c>PGPASSWORD</c> and the password file.</param>
-/// <param name="Database">Null: <c>PGDATABASE</c>, else the name of the user.</param>
-/// <param name="InRecovery">What the server must be for the query to be run there; null: either.</param>
+/// <summary>The connection parameters for a query.</summary>
+/// <param name="User">Defaults to <c>PGUSER</c>, and then to the operating system user.</param>
+/// <param name="Password">Defaults to <c>PGPASSWORD</c>, and then to the password file.</param>
+/// <param name="Database">Defaults to <c>PGDATABASE</c>, and then to the user name.</param>
+/// <param name="InRecovery">The required result of <c>pg_is_in_recovery()</c>, or null to skip that check.</param>
 internal sealed record SqlTarget(
     string Host,
     int Port,
@@ -27,16 +28,18 @@ internal sealed record SqlTarget(
     public override string ToString() => $"{User}@{Host}:{Port}/{Database}"; // without the password
 }
 
+/// <summary>The outcome of a query.</summary>
 internal abstract record SqlAnswer
 {
     private SqlAnswer() { }
 
-    /// <summary>Without columns: the statement has no result.</summary>
+    /// <summary>The result set. It has no columns if the statement returns none.</summary>
     public sealed record Rows(string[] Columns, IReadOnlyList<JsonNode?[]> Values) : SqlAnswer;
 
-    /// <summary>The server is a primary where a standby is wanted, or the other way round.</summary>
+    /// <summary>The server is a primary but a standby was requested, or vice versa.</summary>
     public sealed record OtherRole : SqlAnswer;
 
-    /// <param name="Why">The SQLSTATE, or what is known when there is none; one line.</param>
+    /// <summary>The connection or the statement failed.</summary>
+    /// <param name="Why">The SQLSTATE, or a one-line error message if there is none.</param>
     public sealed record Failed(string Why) : SqlAnswer;
 }

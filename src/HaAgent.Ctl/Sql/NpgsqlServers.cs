@@ -4,7 +4,7 @@ using Npgsql;
 
 namespace HaAgent.Ctl.Sql;
 
-/// <summary>Real servers. The environment counts as it does for PostgreSQL's own clients.</summary>
+/// <summary>Runs queries with Npgsql, honoring the libpq environment variables.</summary>
 internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServers
 {
     private const int ConnectSeconds = 5;
@@ -19,19 +19,19 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
         ("verify-full", SslMode.VerifyFull),
     ];
 
-    public async Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken stop)
+    public async Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken cancellationToken)
     {
         await using var source = Build(target);
         NpgsqlConnection connection;
         try
         {
-            connection = await source.OpenConnectionAsync(stop);
+            connection = await source.OpenConnectionAsync(cancellationToken);
         }
-        catch (Exception failure) when (IsExpected(failure))
+        catch (Exception exception) when (IsExpected(exception))
         {
-            // The text of PostgreSQL's own clients, with the space at its end.
+            // Match libpq's message, whose final newline becomes a trailing space.
             return Failed(
-                $"connection to server at \"{target.Host}\", port {target.Port} failed: {Sentence(failure)}\n"
+                $"connection to server at \"{target.Host}\", port {target.Port} failed: {Sentence(exception)}\n"
             );
         }
 
@@ -39,26 +39,26 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
         {
             try
             {
-                if (target.InRecovery is { } wanted && await IsInRecoveryAsync(connection, stop) != wanted)
+                if (target.InRecovery is { } wanted && await IsInRecoveryAsync(connection, cancellationToken) != wanted)
                 {
                     return new SqlAnswer.OtherRole();
                 }
 
-                return await ReadAsync(connection, sql, stop);
+                return await ReadAsync(connection, sql, cancellationToken);
             }
             catch (PostgresException refused)
             {
                 return new SqlAnswer.Failed(refused.SqlState);
             }
-            catch (Exception failure) when (IsExpected(failure))
+            catch (Exception exception) when (IsExpected(exception))
             {
-                return Failed(Sentence(failure));
+                return Failed(Sentence(exception));
             }
         }
     }
 
-    private static bool IsExpected(Exception failure) =>
-        failure
+    private static bool IsExpected(Exception exception) =>
+        exception
             is NpgsqlException
                 or SocketException
                 or IOException
@@ -68,23 +68,27 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
 
     private static SqlAnswer.Failed Failed(string text) => new(text.Replace('\n', ' '));
 
-    private static string Sentence(Exception failure) =>
-        failure is PostgresException server
+    private static string Sentence(Exception exception) =>
+        exception is PostgresException server
             ? $"{server.InvariantSeverity}:  {server.MessageText}"
-            : (failure.InnerException ?? failure).Message;
+            : (exception.InnerException ?? exception).Message;
 
-    private static async Task<bool> IsInRecoveryAsync(NpgsqlConnection connection, CancellationToken stop)
+    private static async Task<bool> IsInRecoveryAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {
         await using var command = new NpgsqlCommand("SELECT pg_catalog.pg_is_in_recovery()", connection);
-        return await command.ExecuteScalarAsync(stop) is true;
+        return await command.ExecuteScalarAsync(cancellationToken) is true;
     }
 
-    /// <summary>The last result, when the text is of several statements.</summary>
-    private static async Task<SqlAnswer> ReadAsync(NpgsqlConnection connection, string sql, CancellationToken stop)
+    /// <summary>Runs the SQL and returns the result set of its last statement.</summary>
+    private static async Task<SqlAnswer> ReadAsync(
+        NpgsqlConnection connection,
+        string sql,
+        CancellationToken cancellationToken
+    )
     {
-        // Every value as the text that the server writes for it, whatever its type is.
+        // Request every column in PostgreSQL's text format, regardless of its type.
         await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
-        await using var reader = await command.ExecuteReaderAsync(stop);
+        await using var reader = await command.ExecuteReaderAsync(cancellationToken);
         string[] columns;
         List<JsonNode?[]> rows;
         do
@@ -92,7 +96,7 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
             columns = [.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetName)];
             var types = Enumerable.Range(0, reader.FieldCount).Select(reader.GetDataTypeOID).ToArray();
             rows = [];
-            while (await reader.ReadAsync(stop))
+            while (await reader.ReadAsync(cancellationToken))
             {
                 rows.Add([
                     .. types.Select(
@@ -100,7 +104,7 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
                     ),
                 ]);
             }
-        } while (await reader.NextResultAsync(stop));
+        } while (await reader.NextResultAsync(cancellationToken));
 
         return new SqlAnswer.Rows(columns, rows);
     }
@@ -117,24 +121,24 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
             Database = Filled(target.Database) ?? Given("PGDATABASE") ?? user,
             ApplicationName = Given("PGAPPNAME") ?? "Patroni ctl",
             Timeout = ConnectSeconds,
-            CommandTimeout = 0, // as long as it takes: Ctrl-C ends it
+            CommandTimeout = 0, // no timeout; the operator can press Ctrl-C
             Pooling = false,
             Enlist = false,
-            SslMode = Mode(Given("PGSSLMODE")),
+            SslMode = ParseSslMode(Given("PGSSLMODE")),
             GssEncryptionMode = GssEncryptionMode.Disable,
         };
         var builder = new NpgsqlSlimDataSourceBuilder(settings.ConnectionString);
         builder.EnableTransportSecurity();
-        builder.ConfigureTypeLoading(loading => loading.EnableTypeLoading(false)); // values come as text
+        builder.ConfigureTypeLoading(loading => loading.EnableTypeLoading(false)); // all values are read as text
         return builder.Build();
     }
 
     private string? Given(string name) => Filled(variable(name));
 
-    /// <summary>To PostgreSQL's own clients an empty name is none.</summary>
+    /// <summary>Treats an empty value as not set, as libpq does.</summary>
     private static string? Filled(string? text) => string.IsNullOrEmpty(text) ? null : text;
 
-    private static SslMode Mode(string? name)
+    private static SslMode ParseSslMode(string? name)
     {
         if (name is null)
         {
@@ -142,10 +146,9 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
         }
 
         var at = Array.FindIndex(SslModes, known => known.Name == name);
+        var allowed = string.Join(", ", SslModes.Select(known => known.Name));
         return at >= 0
             ? SslModes[at].Mode
-            : throw new CtlException(
-                $"PGSSLMODE = '{name}': it must be one of {string.Join(", ", SslModes.Select(known => known.Name))}."
-            );
+            : throw new CtlException($"PGSSLMODE = '{name}': it must be one of {allowed}.");
     }
 }

@@ -4,29 +4,41 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Sql;
 
-/// <summary>A value's text as a JSON value, where JSON has one for its type; otherwise the text.</summary>
+/// <summary>Converts column values from PostgreSQL's text format to JSON.</summary>
 internal static class SqlValue
 {
-    /// <param name="type">OID of the type (PostgreSQL, <c>pg_type.dat</c>).</param>
-    public static JsonNode Parse(uint type, string text)
+    // Type OIDs from PostgreSQL's pg_type.dat.
+    private const uint BoolOid = 16;
+    private const uint Int8Oid = 20;
+    private const uint Int2Oid = 21;
+    private const uint Int4Oid = 23;
+    private const uint OidOid = 26;
+    private const uint JsonOid = 114;
+    private const uint Float4Oid = 700;
+    private const uint Float8Oid = 701;
+    private const uint JsonbOid = 3802;
+
+    /// <summary>Returns the matching JSON value, or a string if JSON has no equivalent of the type.</summary>
+    public static JsonNode Parse(uint typeOid, string text)
     {
-        switch (type)
+        switch (typeOid)
         {
-            case 16: // bool
+            case BoolOid:
                 return text == "t";
-            case 20 or 21 or 23 or 26: // int8, int2, int4, oid
+            case Int8Oid or Int2Oid or Int4Oid or OidOid:
                 return long.Parse(text, CultureInfo.InvariantCulture);
-            case 700
-            or 701 when double.TryParse(text, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number): // float4, float8
-                return Json(text) ?? text;
-            case 114 or 3802: // json, jsonb
+            case Float4Oid or Float8Oid when IsFinite(text):
+            case JsonOid or JsonbOid:
                 return Json(text) ?? text;
             default:
                 return text;
         }
     }
 
-    /// <summary>Numbers keep the text they were written with. Null if it could not be printed as JSON.</summary>
+    private static bool IsFinite(string text) =>
+        double.TryParse(text, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number);
+
+    /// <summary>Parses JSON, preserving the notation of numbers. Returns null if the text is not valid JSON.</summary>
     private static JsonNode? Json(string text) =>
         JsonInput.TryParse(text, out var root, out _) ? JsonInput.ToNode(root) : null;
 }

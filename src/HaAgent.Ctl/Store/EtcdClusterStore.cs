@@ -6,38 +6,46 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Ctl.Store;
 
-/// <summary>A cluster in etcd v3, one request at a time.</summary>
+/// <summary>Reads and writes a cluster's keys in etcd v3, without a lease or a watch.</summary>
 internal sealed class EtcdClusterStore(EtcdOptions options, TimeProvider clock) : IClusterStore
 {
-    /// <summary>Long enough for an etcd that elects a leader, short enough for an operator who waits.</summary>
+    /// <summary>The timeout of each request. It is long enough for an etcd leader election.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly EtcdClient _client = new(options, EtcdTiming.Default, clock, new Random(), NullLogger.Instance);
 
-    public async Task<ClusterState> ReadAsync(CancellationToken stop)
+    public async Task<ClusterState> ReadAsync(CancellationToken cancellationToken)
     {
-        var reading = await _client.ReadAsync(Deadline, stop);
-        return reading is DcsReading.Answered answered
-            ? answered.Cluster
-            : throw new CtlException(
-                $"Cannot read the cluster from etcd at {string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority))}: "
-                    + $"check that it runs, and the settings of the section that names it (etcd said: {_client.LastFailure})."
-            );
+        var reading = await _client.ReadAsync(Deadline, cancellationToken);
+        if (reading is DcsReading.Answered answered)
+        {
+            return answered.Cluster;
+        }
+
+        var endpoints = string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority));
+        throw new CtlException(
+            $"Cannot read the cluster from etcd at {endpoints}: "
+                + $"check that etcd is running, and check the DCS settings (last error: {_client.LastFailure})."
+        );
     }
 
-    public Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken stop) =>
-        _client.WriteAsync(DcsRecord.Failover, json, expected: null, Deadline, stop);
+    public Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken cancellationToken) =>
+        _client.WriteAsync(DcsRecord.Failover, json, expected: null, Deadline, cancellationToken);
 
-    public Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken stop) =>
-        _client.WriteAsync(DcsRecord.Failover, FailoverRecordWriter.Cleared, expected, Deadline, stop);
+    public Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken cancellationToken) =>
+        _client.WriteAsync(DcsRecord.Failover, FailoverRecordWriter.Cleared, expected, Deadline, cancellationToken);
 
-    public Task<WriteOutcome> WriteRecreatedSlotsAsync(string json, DcsVersion expected, CancellationToken stop) =>
-        _client.WriteAsync(DcsRecord.RecreatedSlots, json, expected, Deadline, stop);
+    public Task<WriteOutcome> WriteRecreatedSlotsAsync(
+        string json,
+        DcsVersion expected,
+        CancellationToken cancellationToken
+    ) => _client.WriteAsync(DcsRecord.RecreatedSlots, json, expected, Deadline, cancellationToken);
 
-    public Task<WriteOutcome> DeleteAsync(CancellationToken stop) => _client.DeleteClusterAsync(Deadline, stop);
+    public Task<WriteOutcome> DeleteAsync(CancellationToken cancellationToken) =>
+        _client.DeleteClusterAsync(Deadline, cancellationToken);
 
-    public Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken stop) =>
-        _client.WriteAsync(DcsRecord.Config, json, expected, Deadline, stop);
+    public Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken cancellationToken) =>
+        _client.WriteAsync(DcsRecord.Config, json, expected, Deadline, cancellationToken);
 
     public ValueTask DisposeAsync()
     {

@@ -2,25 +2,25 @@ using HaAgent.Core.Cluster;
 
 namespace HaAgent.Ctl.Store;
 
-/// <summary>One cluster in the configuration store, as an operator's tool needs it.</summary>
+/// <summary>The DCS operations that <c>haagentctl</c> performs on one cluster.</summary>
 internal interface IClusterStore : IAsyncDisposable
 {
-    /// <summary>A linearizable picture; empty for a cluster that does not exist.</summary>
-    /// <exception cref="CtlException">The store did not answer.</exception>
-    Task<ClusterState> ReadAsync(CancellationToken stop);
+    /// <summary>Reads a linearizable snapshot of the cluster. It is empty if the cluster does not exist.</summary>
+    /// <exception cref="CtlException">The DCS is unavailable.</exception>
+    Task<ClusterState> ReadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Writes the failover request, whatever is there.</summary>
-    Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken stop);
+    /// <summary>Writes the failover key unconditionally.</summary>
+    Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken cancellationToken);
 
-    /// <summary>Takes a failover request back if it is still the one that was read.</summary>
-    Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken stop);
+    /// <summary>Clears the failover key if it still has the expected version.</summary>
+    Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken cancellationToken);
 
-    /// <summary>Writes the list of recreated slots if it is still the one that was read.</summary>
-    Task<WriteOutcome> WriteRecreatedSlotsAsync(string json, DcsVersion expected, CancellationToken stop);
+    /// <summary>Writes the list of recreated slots if its key still has the expected version.</summary>
+    Task<WriteOutcome> WriteRecreatedSlotsAsync(string json, DcsVersion expected, CancellationToken cancellationToken);
 
-    /// <summary>Deletes everything that the store holds of this cluster.</summary>
-    Task<WriteOutcome> DeleteAsync(CancellationToken stop);
+    /// <summary>Deletes all keys of the cluster.</summary>
+    Task<WriteOutcome> DeleteAsync(CancellationToken cancellationToken);
 
-    /// <summary>Writes the dynamic configuration if it is still the one that was read.</summary>
-    Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken stop);
+    /// <summary>Writes the dynamic configuration if its key still has the expected version.</summary>
+    Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken cancellationToken);
 }

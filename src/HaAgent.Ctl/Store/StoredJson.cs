@@ -3,9 +3,11 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Ctl.Store;
 
-/// <summary>JSON objects from the store. If a key occurs twice, the last value is used, as Patroni does.</summary>
+/// <summary>
+/// Parses JSON from the DCS or from a member. As in Patroni, the last value of a duplicate key is used.
+/// </summary>
 internal static class StoredJson
 {
-    /// <returns>Empty when the text is not a JSON object.</returns>
+    /// <summary>Returns the parsed object, or an empty one if the text is not a JSON object.</summary>
     public static JsonObject Object(string json) => JsonInput.ParseObject(json, allowDuplicates: true) ?? [];
 }

@@ -5,7 +5,7 @@ using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
-/// <summary>One run of the program, in this process, with everything around it under the test's control.</summary>
+/// <summary>Runs <c>haagentctl</c> in the test process with a fake terminal, clock, configuration and DCS.</summary>
 internal sealed class Call : ICtlSources
 {
     private readonly Dictionary<string, StoredCluster> _clusters = [];
@@ -23,22 +23,24 @@ internal sealed class Call : ICtlSources
     /// <summary>The configuration, as JSON.</summary>
     public string Configuration { get; init; } = "{}";
 
-    /// <summary>What the operator types; its end is the end of the input.</summary>
+    /// <summary>The contents of standard input.</summary>
     public string Input { get; init; } = "";
 
     public Dictionary<string, string> Environment { get; init; } = [];
 
-    /// <summary>Null: the clusters and the configuration given here.</summary>
+    /// <summary>
+    /// Overrides the source of settings and clusters. By default, those given to this object are used.
+    /// </summary>
     public ICtlSources? Sources { get; init; }
 
-    /// <summary>Null: no server can be asked.</summary>
+    /// <summary>Runs the SQL of the <c>query</c> command. By default, every query fails.</summary>
     public ISqlServers? Sql { get; init; }
 
     public bool OnScreen { get; init; }
 
     public TimeProvider Clock { get; init; } = new HurriedClock();
 
-    /// <summary>How the operator presses Ctrl-C.</summary>
+    /// <summary>Lets a test simulate Ctrl-C.</summary>
     public Interrupts Interrupts { get; } = new();
 
     public Call With(string name, StoredCluster cluster)
@@ -54,7 +56,7 @@ internal sealed class Call : ICtlSources
         using var input = new StringReader(Input);
         var host = new CtlHost(
             Program,
-            new(input, output, error, OnScreen),
+            new Terminal(input, output, error, OnScreen),
             Clock,
             Environment.GetValueOrDefault,
             Sources ?? this,
@@ -62,7 +64,7 @@ internal sealed class Call : ICtlSources
             Interrupts
         );
         var code = await CtlProgram.RunAsync(words, host).WaitAsync(TestContext.Current.CancellationToken);
-        return new(code, output.ToString(), error.ToString());
+        return new Outcome(code, output.ToString(), error.ToString());
     }
 
     CtlSettings ICtlSources.LoadSettings(GlobalOptions options, CtlLog log) =>
@@ -72,5 +74,5 @@ internal sealed class Call : ICtlSources
         _clusters.GetValueOrDefault(scope) ?? new StoredCluster();
 }
 
-/// <param name="Code">The exit code.</param>
+/// <summary>The exit code, stdout and stderr of a run.</summary>
 internal sealed record Outcome(int Code, string Out, string Error);

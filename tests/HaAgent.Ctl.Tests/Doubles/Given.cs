@@ -2,12 +2,12 @@ using System.Globalization;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
-/// <summary>Clusters to start from; a test changes the keys that it is about.</summary>
+/// <summary>Builds the sample clusters that tests start from and then modify.</summary>
 internal static class Given
 {
     public const string Timing = """{"ttl":30,"loop_wait":10,"retry_timeout":10}""";
 
-    /// <summary>The leader and the replica of the documentation's example.</summary>
+    /// <summary>Returns the two-member cluster from the example in the <c>patronictl</c> documentation.</summary>
     public static StoredCluster Batman() =>
         new()
         {
@@ -21,8 +21,11 @@ internal static class Given
             ["status"] = """{"optime":67110120}""",
         };
 
-    /// <summary>Three members on hosts of their own; <c>n0</c> leads. Values as a real cluster wrote them.</summary>
-    /// <param name="api">Where the members' REST servers are.</param>
+    /// <summary>
+    /// Returns a cluster of three members on separate hosts, led by <c>n0</c>. The values were captured from a real
+    /// cluster.
+    /// </summary>
+    /// <param name="api">The base URL of every member's REST API.</param>
     public static StoredCluster Three(string? api = null) =>
         new()
         {
@@ -39,8 +42,9 @@ internal static class Given
     public static string Primary(string host, string? api = null, string more = "") =>
         $$"""{{{Head(host, api)}},"state":"running","role":"primary","version":"4.1.4"{{more}},"xlog_location":67108960,"timeline":1}""";
 
-    /// <param name="lsn">Received and replayed.</param>
-    /// <param name="more">Further fields, each with a comma before it.</param>
+    /// <summary>Returns the member key of a streaming replica.</summary>
+    /// <param name="lsn">The receive and replay LSN.</param>
+    /// <param name="more">Additional JSON fields, each preceded by a comma.</param>
     public static string Replica(string host, string? api = null, long lsn = 67108960, string more = "") =>
         string.Create(
             CultureInfo.InvariantCulture,

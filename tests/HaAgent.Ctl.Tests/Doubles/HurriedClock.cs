@@ -1,8 +1,8 @@
 namespace HaAgent.Ctl.Tests.Doubles;
 
 /// <summary>
-/// A clock that stands still in a zone three hours behind UTC. Waits of up to two seconds are over at once; longer ones, which
-/// are deadlines, are real.
+/// A clock with a fixed time in the UTC-3 time zone. Timers of up to two seconds (poll intervals) fire immediately.
+/// Longer timers (timeouts) run in real time.
 /// </summary>
 internal sealed class HurriedClock : TimeProvider
 {

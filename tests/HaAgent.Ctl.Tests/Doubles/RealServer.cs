@@ -5,7 +5,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
-/// <summary>A PostgreSQL server of its own for a class of tests; it wants the password of <c>postgres</c>.</summary>
+/// <summary>
+/// A PostgreSQL server shared by the tests of one class. TCP connections require the password of <c>postgres</c>.
+/// </summary>
 public sealed class RealServer : SharedServer<ChildProcess>, IAsyncLifetime
 {
     public const string Password = "secret";

@@ -7,10 +7,12 @@ using System.Text;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
-/// <summary>A member's REST server: notes what it is asked and answers as told, one connection per request.</summary>
+/// <summary>
+/// A fake REST API of a member. It records each request and returns the given responses in order, one per connection.
+/// </summary>
 internal sealed class RestMember : IAsyncDisposable
 {
-    /// <summary>An address on which nobody listens.</summary>
+    /// <summary>A URL that refuses connections.</summary>
     public const string Nobody = "http://127.0.0.1:1";
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -22,11 +24,12 @@ internal sealed class RestMember : IAsyncDisposable
     public RestMember(params (int Code, string Body)[] answers)
         : this(certificate: null, answers) { }
 
-    /// <param name="certificate">With its key; null: plain HTTP.</param>
+    /// <summary>Starts the server.</summary>
+    /// <param name="certificate">The server certificate with its private key, or null for plain HTTP.</param>
     public RestMember(X509Certificate2? certificate, params (int Code, string Body)[] answers)
     {
         _certificate = certificate;
-        _answers = new(answers);
+        _answers = new Queue<(int Code, string Body)>(answers);
         _listener.Start();
         var scheme = certificate is null ? "http" : "https";
         Url = string.Create(
@@ -38,18 +41,18 @@ internal sealed class RestMember : IAsyncDisposable
 
     public string Url { get; }
 
-    /// <summary>Method, path and body of each request, in order.</summary>
+    /// <summary>The method, path and body of each request, in order.</summary>
     public List<string> Asked { get; } = [];
 
     public List<string?> Authorizations { get; } = [];
 
-    /// <summary>Subjects of the client certificates shown; null where there was none.</summary>
+    /// <summary>The subject of each connection's client certificate, or null if the client sent none.</summary>
     public List<string?> ClientCertificates { get; } = [];
 
-    /// <summary>Happens before a request is answered.</summary>
+    /// <summary>Called before each response is sent.</summary>
     public Action? OnRequest { get; set; }
 
-    /// <summary>Closes the connection instead of answering.</summary>
+    /// <summary>Whether to close the connection instead of responding.</summary>
     public bool HangsUp { get; set; }
 
     public async ValueTask DisposeAsync()
@@ -70,17 +73,18 @@ internal sealed class RestMember : IAsyncDisposable
                 await using var stream = await SecuredAsync(client.GetStream());
                 await AnswerAsync(stream);
             }
-            catch (Exception end)
-                when (end
-                        is OperationCanceledException
-                            or IOException
-                            or System.Security.Authentication.AuthenticationException
-                )
+            catch (Exception exception) when (IsConnectionAborted(exception))
             {
-                // The test is over, or the client did not like the certificate.
+                // The test has finished, or the client rejected the certificate.
             }
         }
     }
+
+    private static bool IsConnectionAborted(Exception exception) =>
+        exception
+            is OperationCanceledException
+                or IOException
+                or System.Security.Authentication.AuthenticationException;
 
     private async Task<Stream> SecuredAsync(Stream plain)
     {
@@ -93,7 +97,7 @@ internal sealed class RestMember : IAsyncDisposable
         var options = new SslServerAuthenticationOptions
         {
             ServerCertificate = _certificate,
-            ClientCertificateRequired = true, // asked for; the callback accepts none as well
+            ClientCertificateRequired = true, // requests a certificate; the callback also accepts none
             RemoteCertificateValidationCallback = NoteClient,
         };
         await secured.AuthenticateAsServerAsync(options, _end.Token);
@@ -113,7 +117,7 @@ internal sealed class RestMember : IAsyncDisposable
         using var reader = new StreamReader(stream, Encoding.UTF8, leaveOpen: true);
         if ((await reader.ReadLineAsync(_end.Token))?.Split(' ') is not { Length: > 2 } request)
         {
-            return; // it came for the certificate only
+            return; // the client closed the connection after the TLS handshake
         }
 
         var headers = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -126,7 +130,8 @@ internal sealed class RestMember : IAsyncDisposable
         var body = new char[int.Parse(headers.GetValueOrDefault("Content-Length", "0"), CultureInfo.InvariantCulture)];
         if (body.Length > 0)
         {
-            await reader.ReadBlockAsync(body, _end.Token); // no body: it would wait for one
+            // Reading an empty body would block until more data arrives.
+            await reader.ReadBlockAsync(body, _end.Token);
         }
 
         Asked.Add($"{request[0]} {request[1]} {new string(body)}".TrimEnd());

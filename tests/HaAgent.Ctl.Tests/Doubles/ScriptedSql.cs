@@ -2,17 +2,17 @@ using HaAgent.Ctl.Sql;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
-/// <summary>Servers that answer as told, and note what they are asked.</summary>
+/// <summary>Records each query and returns the given outcomes in order.</summary>
 internal sealed class ScriptedSql(params SqlAnswer[] answers) : ISqlServers
 {
     private readonly Queue<SqlAnswer> _answers = new(answers);
 
     public List<(SqlTarget Target, string Sql)> Asked { get; } = [];
 
-    /// <summary>Happens before an answer is given.</summary>
+    /// <summary>Called before each outcome is returned.</summary>
     public Action? OnQuery { get; set; }
 
-    public Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken stop)
+    public Task<SqlAnswer> QueryAsync(SqlTarget target, string sql, CancellationToken cancellationToken)
     {
         Asked.Add((target, sql));
         OnQuery?.Invoke();

@@ -4,7 +4,7 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Ctl.Tests.Doubles;
 
-/// <summary>A cluster's keys in memory, with the versions that a real store would give them.</summary>
+/// <summary>An in-memory DCS for one cluster, with key revisions as in etcd.</summary>
 internal sealed class StoredCluster : IClusterStore
 {
     private readonly Dictionary<string, (string Value, long Revision)> _keys = [];
@@ -27,24 +27,23 @@ internal sealed class StoredCluster : IClusterStore
         }
     }
 
-    /// <summary>How failover requests are answered; null: they are written.</summary>
+    /// <summary>If set, writes of the failover key return this outcome and change nothing.</summary>
     public WriteOutcome? FailoverAnswer { get; set; }
 
     public WriteOutcome DeletionAnswer { get; set; } = WriteOutcome.Written;
 
-    /// <summary>Whether all keys are gone.</summary>
     public bool IsEmpty => _keys.Count == 0;
 
-    /// <summary>Somebody else is quicker.</summary>
+    /// <summary>Called before each conditional write, to simulate a concurrent change.</summary>
     public Action<StoredCluster>? BeforeWrite { get; set; }
 
     public int Reads { get; private set; }
     public int Writes { get; private set; }
 
-    /// <summary>Happens before the next read (after the next one, and so on, when called again).</summary>
+    /// <summary>Queues a change. Each read first applies the next change in the queue.</summary>
     public void BeforeRead(Action<StoredCluster> change) => _onRead.Enqueue(change);
 
-    public Task<ClusterState> ReadAsync(CancellationToken stop)
+    public Task<ClusterState> ReadAsync(CancellationToken cancellationToken)
     {
         if (_onRead.TryDequeue(out var change))
         {
@@ -59,7 +58,7 @@ internal sealed class StoredCluster : IClusterStore
         );
     }
 
-    public Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken stop)
+    public Task<WriteOutcome> WriteFailoverAsync(string json, CancellationToken cancellationToken)
     {
         if (FailoverAnswer is { } answer)
         {
@@ -69,7 +68,7 @@ internal sealed class StoredCluster : IClusterStore
         return Written("failover", json);
     }
 
-    public Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken stop)
+    public Task<WriteOutcome> ClearFailoverAsync(DcsVersion expected, CancellationToken cancellationToken)
     {
         BeforeWrite?.Invoke(this);
         return _keys.GetValueOrDefault("failover").Revision == expected.Value
@@ -77,7 +76,11 @@ internal sealed class StoredCluster : IClusterStore
             : Task.FromResult(WriteOutcome.Refused);
     }
 
-    public Task<WriteOutcome> WriteRecreatedSlotsAsync(string json, DcsVersion expected, CancellationToken stop)
+    public Task<WriteOutcome> WriteRecreatedSlotsAsync(
+        string json,
+        DcsVersion expected,
+        CancellationToken cancellationToken
+    )
     {
         BeforeWrite?.Invoke(this);
         return _keys.GetValueOrDefault("haagent/recreated_slots").Revision == expected.Value
@@ -85,7 +88,7 @@ internal sealed class StoredCluster : IClusterStore
             : Task.FromResult(WriteOutcome.Refused);
     }
 
-    public Task<WriteOutcome> DeleteAsync(CancellationToken stop)
+    public Task<WriteOutcome> DeleteAsync(CancellationToken cancellationToken)
     {
         if (DeletionAnswer == WriteOutcome.Written)
         {
@@ -95,7 +98,7 @@ internal sealed class StoredCluster : IClusterStore
         return Task.FromResult(DeletionAnswer);
     }
 
-    public Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken stop)
+    public Task<WriteOutcome> WriteConfigAsync(string json, DcsVersion expected, CancellationToken cancellationToken)
     {
         BeforeWrite?.Invoke(this);
         return _keys.GetValueOrDefault("config").Revision == expected.Value

@@ -1,6 +1,6 @@
 namespace HaAgent.Ctl.Tests.Doubles;
 
-/// <summary>A folder that is gone after the test.</summary>
+/// <summary>A temporary directory for a test's files and scripts. Its name contains a space, to test quoting.</summary>
 internal sealed class TemporaryFolder : IDisposable
 {
     public string Path { get; } = Directory.CreateTempSubdirectory("haagentctl tests ").FullName;
@@ -12,7 +12,7 @@ internal sealed class TemporaryFolder : IDisposable
         return file;
     }
 
-    /// <summary>An executable shell script.</summary>
+    /// <summary>Writes an executable shell script and returns its path.</summary>
     public string Script(string name, string commands)
     {
         var file = Write(name, $"#!/bin/sh\n{commands}\n");

@@ -1,12 +1,13 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.Tests.Doubles;
 
-namespace HaAgent.Ctl.Tests;
+namespace HaAgent.Ctl.Tests.Commands;
 
-public class Switchover
+public class SwitchoverCommandTests
 {
     private const string Questions =
-        "Primary [n0]: Candidate ['n1', 'n2'] []: When should the switchover take place (e.g. 2023-09-13T18:30 )  [now]: ";
+        "Primary [n0]: Candidate ['n1', 'n2'] []: "
+        + "When should the switchover take place (e.g. 2023-09-13T18:30 )  [now]: ";
 
     [Fact]
     public async Task Asks_for_everything_and_then_asks_the_leader()
@@ -14,22 +15,26 @@ public class Switchover
         await using var leader = new RestMember((200, """Successfully switched over to "n2"."""));
         var cluster = Given.Three(leader.Url);
         leader.OnRequest = () => cluster["leader"] = "n2";
-        var run = await new Call(cluster) { Input = "\nn2\n\ny\n" }.RunAsync("switchover", "batman");
+        var result = await new Call(cluster) { Input = "\nn2\n\ny\n" }.RunAsync("switchover", "batman");
 
-        Assert.Equal((0, ""), (run.Code, run.Error));
-        Assert.StartsWith("Current cluster topology\n+ Cluster: batman (7710413840860529352) ", run.Out, Ordinal);
+        Assert.Equal((0, ""), (result.Code, result.Error));
+        Assert.StartsWith("Current cluster topology\n+ Cluster: batman (7710413840860529352) ", result.Out, Ordinal);
         Assert.Contains(
             $"+\n{Questions}Are you sure you want to switchover cluster batman, demoting current leader n0? [y/N]: ",
-            run.Out,
+            result.Out,
             Ordinal
         );
         Assert.Equal(["""POST /switchover {"candidate":"n2","leader":"n0"}"""], leader.Asked);
         Assert.Contains(
             "2023-09-13 17:30:15.12345 Successfully switched over to \"n2\".\n+ Cluster: batman ",
-            run.Out,
+            result.Out,
             Ordinal
         );
-        Assert.Contains("| n2     | 10.0.0.3 | Leader ", run.Out[run.Out.IndexOf("Successfully", Ordinal)..], Ordinal);
+        Assert.Contains(
+            "| n2     | 10.0.0.3 | Leader ",
+            result.Out[result.Out.IndexOf("Successfully", Ordinal)..],
+            Ordinal
+        );
         Assert.Null(cluster["failover"]);
     }
 
@@ -45,12 +50,12 @@ public class Switchover
     public async Task Asks_nothing_when_forced()
     {
         await using var leader = new RestMember((200, "done"));
-        var run = await new Call(Given.Three(leader.Url)) { Configuration = """{"scope":"batman"}""" }.RunAsync(
+        var result = await new Call(Given.Three(leader.Url)) { Configuration = """{"scope":"batman"}""" }.RunAsync(
             "switchover",
             "--force"
         );
-        Assert.Equal(0, run.Code);
-        Assert.DoesNotContain("]: ", run.Out, Ordinal);
+        Assert.Equal(0, result.Code);
+        Assert.DoesNotContain("]: ", result.Out, Ordinal);
         Assert.Equal(["""POST /switchover {"candidate":null,"leader":"n0"}"""], leader.Asked);
     }
 
@@ -58,13 +63,13 @@ public class Switchover
     [InlineData("2023-09-14T12:00:00+02:00", "2023-09-14T12:00:00+02:00")]
     [InlineData("2023-09-14T12:00+00", "2023-09-14T12:00:00+00:00")]
     [InlineData("2023-09-14 10:00:00.5Z", "2023-09-14T10:00:00.500000+00:00")]
-    [InlineData("2023-09-14T12:00", "2023-09-14T12:00:00-03:00")] // local
+    [InlineData("2023-09-14T12:00", "2023-09-14T12:00:00-03:00")] // local time zone
     [InlineData("18:00", "2023-09-13T18:00:00-03:00")] // today
     [InlineData("Thu, 14 Sep 2023 12:00:00 +0200", "2023-09-14T12:00:00+02:00")]
     public async Task Can_be_scheduled(string given, string sent)
     {
         await using var leader = new RestMember((202, "Switchover scheduled"));
-        var run = await new Call(Given.Three(leader.Url)) { Input = "y\n" }.RunAsync(
+        var result = await new Call(Given.Three(leader.Url)) { Input = "y\n" }.RunAsync(
             "switchover",
             "batman",
             "--leader",
@@ -80,22 +85,22 @@ public class Switchover
         );
         Assert.Contains(
             $"Are you sure you want to schedule switchover of cluster batman at {sent}, demoting current leader n0? [y/N]: ",
-            run.Out,
+            result.Out,
             Ordinal
         );
-        Assert.Contains("2023-09-13 17:30:15.12345 Switchover scheduled\n", run.Out, Ordinal);
+        Assert.Contains("2023-09-13 17:30:15.12345 Switchover scheduled\n", result.Out, Ordinal);
     }
 
     [Fact]
     public async Task Refuses_a_time_that_it_cannot_read()
     {
-        var run = await new Call(Given.Three()).RunAsync("switchover", "batman", "--force", "--scheduled", "soon");
+        var result = await new Call(Given.Three()).RunAsync("switchover", "batman", "--force", "--scheduled", "soon");
         Assert.Equal(
             (
                 1,
                 "Error: Unable to parse scheduled timestamp (soon). It should be in an unambiguous format (e.g. ISO 8601)\n"
             ),
-            (run.Code, run.Error)
+            (result.Code, result.Error)
         );
     }
 
@@ -104,14 +109,14 @@ public class Switchover
     {
         var cluster = Given.Three();
         cluster["config"] = """{"pause":true}""";
-        var run = await new Call(cluster).RunAsync(
+        var result = await new Call(cluster).RunAsync(
             "switchover",
             "batman",
             "--force",
             "--scheduled",
             "2099-01-01T00:00Z"
         );
-        Assert.Equal((1, "Error: Can't schedule switchover in the paused state\n"), (run.Code, run.Error));
+        Assert.Equal((1, "Error: Can't schedule switchover in the paused state\n"), (result.Code, result.Error));
     }
 
     [Theory]
@@ -124,8 +129,8 @@ public class Switchover
     public async Task Ends_where_an_answer_does_not_fit(string input, string error)
     {
         await using var leader = new RestMember();
-        var run = await new Call(Given.Three(leader.Url)) { Input = input }.RunAsync("switchover", "batman");
-        Assert.Equal((1, $"Error: {error}\n"), (run.Code, run.Error));
+        var result = await new Call(Given.Three(leader.Url)) { Input = input }.RunAsync("switchover", "batman");
+        Assert.Equal((1, $"Error: {error}\n"), (result.Code, result.Error));
         Assert.Empty(leader.Asked);
     }
 
@@ -137,9 +142,9 @@ public class Switchover
     public async Task Is_aborted_by_the_end_of_the_input(string input)
     {
         await using var leader = new RestMember();
-        var run = await new Call(Given.Three(leader.Url)) { Input = input }.RunAsync("switchover", "batman");
-        Assert.Equal((1, "Aborted!\n"), (run.Code, run.Error));
-        Assert.EndsWith("]: ", run.Out, Ordinal);
+        var result = await new Call(Given.Three(leader.Url)) { Input = input }.RunAsync("switchover", "batman");
+        Assert.Equal((1, "Aborted!\n"), (result.Code, result.Error));
+        Assert.EndsWith("]: ", result.Out, Ordinal);
         Assert.Empty(leader.Asked);
     }
 
@@ -147,11 +152,11 @@ public class Switchover
     public async Task Asks_again_when_the_answer_is_neither_yes_nor_no()
     {
         await using var leader = new RestMember((200, "done"));
-        var run = await new Call(Given.Three(leader.Url)) { Input = "\n\n\nmaybe\nYES\n" }.RunAsync(
+        var result = await new Call(Given.Three(leader.Url)) { Input = "\n\n\nmaybe\nYES\n" }.RunAsync(
             "switchover",
             "batman"
         );
-        Assert.Contains("[y/N]: Error: invalid input\nAre you sure", run.Out, Ordinal);
+        Assert.Contains("[y/N]: Error: invalid input\nAre you sure", result.Out, Ordinal);
         Assert.Single(leader.Asked);
     }
 
@@ -160,8 +165,8 @@ public class Switchover
     {
         var cluster = Given.Three();
         cluster["leader"] = null;
-        var run = await new Call(cluster).RunAsync("switchover", "batman", "--force");
-        Assert.Equal((1, "Error: This cluster has no leader\n"), (run.Code, run.Error));
+        var result = await new Call(cluster).RunAsync("switchover", "batman", "--force");
+        Assert.Equal((1, "Error: This cluster has no leader\n"), (result.Code, result.Error));
     }
 
     [Fact]
@@ -170,8 +175,8 @@ public class Switchover
         var cluster = Given.Three();
         cluster["members/n1"] = Given.Replica("10.0.0.2", more: ""","tags":{"nofailover":true}""");
         cluster["members/n2"] = Given.Replica("10.0.0.3", more: ""","tags":{"failover_priority":0}""");
-        var run = await new Call(cluster).RunAsync("switchover", "batman", "--force");
-        Assert.Equal((1, "Error: No candidates found to switchover to\n"), (run.Code, run.Error));
+        var result = await new Call(cluster).RunAsync("switchover", "batman", "--force");
+        Assert.Equal((1, "Error: No candidates found to switchover to\n"), (result.Code, result.Error));
     }
 
     [Fact]
@@ -179,8 +184,8 @@ public class Switchover
     {
         var cluster = Given.Three();
         cluster["config"] = """{"standby_cluster":{"port":5432}}""";
-        var run = await new Call(cluster).RunAsync("switchover", "batman");
-        Assert.EndsWith("Standby Leader [n0]: ", run.Out, Ordinal);
+        var result = await new Call(cluster).RunAsync("switchover", "batman");
+        Assert.EndsWith("Standby Leader [n0]: ", result.Out, Ordinal);
     }
 
     [Theory]
@@ -193,16 +198,16 @@ public class Switchover
     public async Task Reports_a_refusal_and_still_ends_with_0(int code, string body, string reported)
     {
         await using var leader = new RestMember((code, body));
-        var run = await new Call(Given.Three(leader.Url)).RunAsync("switchover", "batman", "--force");
-        Assert.Equal(0, run.Code);
-        Assert.EndsWith("+\n" + reported, run.Out, Ordinal);
+        var result = await new Call(Given.Three(leader.Url)).RunAsync("switchover", "batman", "--force");
+        Assert.Equal(0, result.Code);
+        Assert.EndsWith("+\n" + reported, result.Out, Ordinal);
     }
 
     [Fact]
     public async Task Asks_an_old_member_for_a_failover_instead()
     {
         await using var leader = new RestMember((501, "Server does not support this operation"), (200, "done"));
-        var run = await new Call(Given.Three(leader.Url)).RunAsync("switchover", "batman", "--force");
+        var result = await new Call(Given.Three(leader.Url)).RunAsync("switchover", "batman", "--force");
         Assert.Equal(
             [
                 """POST /switchover {"candidate":null,"leader":"n0"}""",
@@ -210,14 +215,14 @@ public class Switchover
             ],
             leader.Asked
         );
-        Assert.Contains(" done\n", run.Out, Ordinal);
+        Assert.Contains(" done\n", result.Out, Ordinal);
     }
 
     [Fact]
     public async Task Is_left_in_the_store_when_the_leader_cannot_be_reached()
     {
         var cluster = Given.Three(RestMember.Nobody);
-        var run = await new Call(cluster).RunAsync(
+        var result = await new Call(cluster).RunAsync(
             "switchover",
             "batman",
             "--force",
@@ -226,10 +231,10 @@ public class Switchover
             "--scheduled",
             "2099-01-01T00:00Z"
         );
-        Assert.Equal(0, run.Code);
+        Assert.Equal(0, result.Code);
         Assert.Contains(
             "2023-09-13 17:30:15.12345 Could not switchover using Patroni api, falling back to DCS\n+ Cluster",
-            run.Out,
+            result.Out,
             Ordinal
         );
         Assert.Equal(
@@ -253,85 +258,13 @@ public class Switchover
     {
         var cluster = Given.Three(RestMember.Nobody);
         cluster.FailoverAnswer = WriteOutcome.Unknown;
-        var run = await new Call(cluster).RunAsync("switchover", "batman", "--force");
-        Assert.Equal(1, run.Code);
-        Assert.Contains("WARNING - Member n0 is not accessible: ", run.Error, Ordinal);
+        var result = await new Call(cluster).RunAsync("switchover", "batman", "--force");
+        Assert.Equal(1, result.Code);
+        Assert.Contains("WARNING - Member n0 is not accessible: ", result.Error, Ordinal);
         Assert.EndsWith(
-            "Error: The store did not confirm the switchover request: see the list command, then try again.\n",
-            run.Error,
+            "Error: The DCS did not confirm the switchover request: see the list command, then try again.\n",
+            result.Error,
             Ordinal
         );
-    }
-}
-
-public class Failover
-{
-    [Fact]
-    public async Task Goes_to_the_candidate_that_is_named()
-    {
-        await using var leader = new RestMember((200, """Successfully failed over to "n1"."""));
-        var run = await new Call(Given.Three(leader.Url)) { Input = "n1\ny\n" }.RunAsync("failover", "batman");
-        Assert.Contains(
-            "+\nCandidate ['n1', 'n2'] []: Are you sure you want to failover cluster batman, demoting current leader n0? [y/N]: ",
-            run.Out,
-            Ordinal
-        );
-        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], leader.Asked);
-        Assert.Equal(0, run.Code);
-    }
-
-    [Fact]
-    public async Task Asks_the_candidate_itself_when_nobody_leads()
-    {
-        await using var other = new RestMember();
-        await using var candidate = new RestMember((200, "done"));
-        var cluster = Given.Three(other.Url);
-        cluster["leader"] = null;
-        cluster["members/n1"] = Given.Replica("10.0.0.2", candidate.Url);
-        var run = await new Call(cluster) { Input = "y\n" }.RunAsync("failover", "batman", "--candidate", "n1");
-        Assert.Contains("Are you sure you want to failover cluster batman? [y/N]: ", run.Out, Ordinal);
-        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], candidate.Asked);
-        Assert.Empty(other.Asked);
-    }
-
-    [Theory]
-    [InlineData("--force")]
-    [InlineData("--candidate=")]
-    public async Task Needs_a_candidate(string word)
-    {
-        var run = await new Call(Given.Three()).RunAsync("failover", "batman", word);
-        Assert.Equal((1, "Error: Failover could be performed only to a specific candidate\n"), (run.Code, run.Error));
-    }
-
-    [Fact]
-    public async Task Warns_before_it_goes_to_an_asynchronous_member()
-    {
-        var run = await new Call(Synchronous()) { Input = "n\n" }.RunAsync("failover", "batman", "--candidate", "n2");
-        Assert.EndsWith("Are you sure you want to failover to the asynchronous node n2? [y/N]: ", run.Out, Ordinal);
-        Assert.Equal((1, "Error: Aborting failover\n"), (run.Code, run.Error));
-    }
-
-    [Fact]
-    public async Task Does_not_warn_about_a_synchronous_member()
-    {
-        var run = await new Call(Synchronous()) { Input = "n\n" }.RunAsync("failover", "batman", "--candidate", "n1");
-        Assert.DoesNotContain("asynchronous", run.Out, Ordinal);
-        Assert.Equal((1, "Error: Aborting failover\n"), (run.Code, run.Error));
-    }
-
-    [Fact]
-    public async Task Is_left_in_the_store_when_nobody_can_be_reached()
-    {
-        var cluster = Given.Three(RestMember.Nobody);
-        var run = await new Call(cluster).RunAsync("failover", "batman", "--force", "--candidate", "n2");
-        Assert.Equal((0, """{"member":"n2"}"""), (run.Code, cluster["failover"]));
-    }
-
-    private static StoredCluster Synchronous()
-    {
-        var cluster = Given.Three();
-        cluster["config"] = """{"synchronous_mode":true}""";
-        cluster["sync"] = """{"leader":"n0","quorum":0,"sync_standby":"n1"}""";
-        return cluster;
     }
 }

@@ -1,0 +1,51 @@
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests.Commands;
+
+public class HistoryCommandTests
+{
+    private const string Lines =
+        """[[1,67109256,"no recovery target specified","2026-11-21T00:11:46.291837+00:00","n1"],[2,67110808,"by hand"]]""";
+
+    [Fact]
+    public async Task Is_a_table_without_a_title()
+    {
+        var cluster = Given.Three();
+        cluster["history"] = Lines;
+        var result = await new Call(cluster).RunAsync("history", "batman");
+        Assert.Equal(
+            """
+            +----+----------+------------------------------+----------------------------------+------------+
+            | TL |      LSN | Reason                       | Timestamp                        | New Leader |
+            +----+----------+------------------------------+----------------------------------+------------+
+            |  1 | 67109256 | no recovery target specified | 2026-11-21T00:11:46.291837+00:00 | n1         |
+            |  2 | 67110808 | by hand                      |                                  |            |
+            +----+----------+------------------------------+----------------------------------+------------+
+
+            """,
+            result.Out
+        );
+    }
+
+    [Fact]
+    public async Task Keeps_empty_values_in_json()
+    {
+        var cluster = Given.Three();
+        cluster["history"] = Lines;
+        var result = await new Call(cluster).RunAsync("history", "batman", "-f", "json");
+        Assert.EndsWith(
+            """, {"TL": 2, "LSN": 67110808, "Reason": "by hand", "Timestamp": "", "New Leader": ""}]""" + "\n",
+            result.Out,
+            Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task Is_empty_where_nothing_is_stored()
+    {
+        var json = await new Call(Given.Three()).RunAsync("history", "batman", "-f", "json");
+        Assert.Equal("[]\n", json.Out);
+        var pretty = await new Call(Given.Three()).RunAsync("history", "batman");
+        Assert.Equal(4, pretty.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+    }
+}

@@ -1,0 +1,52 @@
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests.Commands;
+
+public class TopologyCommandTests
+{
+    [Fact]
+    public async Task Draws_who_replicates_from_whom()
+    {
+        var cluster = Given.Three();
+        cluster["members/n1"] = Given.Replica("10.0.0.2", more: ""","tags":{"replicatefrom":"n2","nofailover":true}""");
+        cluster["members/n3"] = Given.Replica("10.0.0.4", more: ""","tags":{"replicatefrom":"n0"}""");
+        cluster["members/n4"] = Given.Replica("10.0.0.5", more: ""","tags":{"replicatefrom":"gone"}""");
+        var result = await new Call(cluster).RunAsync("topology", "batman");
+        Assert.Equal(
+            """
+            + Cluster: batman (7710413840860529352) --+----+-------------+-----+------------+-----+---------------------------------------+
+            | Member | Host     | Role    | State     | TL | Receive LSN | Lag | Replay LSN | Lag | Tags                                  |
+            +--------+----------+---------+-----------+----+-------------+-----+------------+-----+---------------------------------------+
+            | n0     | 10.0.0.1 | Leader  | running   |  1 |             |     |            |     |                                       |
+            | + n2   | 10.0.0.3 | Replica | streaming |  1 |   0/4000060 |   0 |  0/4000060 |   0 |                                       |
+            |   + n1 | 10.0.0.2 | Replica | streaming |  1 |   0/4000060 |   0 |  0/4000060 |   0 | {nofailover: true, replicatefrom: n2} |
+            | + n3   | 10.0.0.4 | Replica | streaming |  1 |   0/4000060 |   0 |  0/4000060 |   0 | {replicatefrom: n0}                   |
+            | + n4   | 10.0.0.5 | Replica | streaming |  1 |   0/4000060 |   0 |  0/4000060 |   0 | {replicatefrom: gone}                 |
+            +--------+----------+---------+-----------+----+-------------+-----+------------+-----+---------------------------------------+
+
+            """,
+            result.Out
+        );
+    }
+
+    [Fact]
+    public async Task Leaves_out_members_that_replicate_in_a_circle()
+    {
+        var cluster = Given.Three();
+        cluster["members/n1"] = Given.Replica("10.0.0.2", more: ""","tags":{"replicatefrom":"n2"}""");
+        cluster["members/n2"] = Given.Replica("10.0.0.3", more: ""","tags":{"replicatefrom":"n1"}""");
+        var result = await new Call(cluster).RunAsync("topology", "batman");
+        Assert.Contains("| n0     |", result.Out, Ordinal);
+        Assert.DoesNotContain("+ n", result.Out, Ordinal);
+    }
+
+    [Fact]
+    public async Task Puts_all_members_on_the_first_level_without_a_leader()
+    {
+        var cluster = Given.Three();
+        cluster["leader"] = null;
+        var result = await new Call(cluster).RunAsync("topology", "batman");
+        Assert.Contains("| + n0   |", result.Out, Ordinal);
+        Assert.Contains("| + n2   |", result.Out, Ordinal);
+    }
+}
