@@ -72,7 +72,7 @@ public static class DirectoryMatch
         var text = Proc.Path(pid, "cwd"u8, buffer);
         foreach (var path in paths)
         {
-            // In our own view, the path also finds a server whose directory was deleted or covered by a mount.
+            // Comparing paths also finds a server whose directory was deleted or covered by a mount.
             if (text.SequenceEqual(path) && HasOurView(pid))
             {
                 return true;

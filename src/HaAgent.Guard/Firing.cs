@@ -77,7 +77,8 @@ internal sealed class Firing(DeadlineWord word, ServerProcesses server, GuardJou
         // Skip the immediate shutdown if the lease has already expired (because the whole machine was suspended) or if
         // the processes have already been sent SIGKILL.
         var isPastEnd = _deadline != 0 && now - _deadline >= word.Margin;
-        _killed |= server.End(orderly: _killed || isPastEnd ? 0 : word.Margin / GuardTimes.OrderlyShare);
+        var shutdownTimeout = _killed || isPastEnd ? 0 : word.Margin / GuardTimes.OrderlyShare;
+        _killed |= server.End(shutdownTimeout);
         if (server.IsEmpty() || word.State != WordState.Fired)
         {
             Gone();

@@ -155,8 +155,8 @@ internal sealed class GuardLoop(
             return;
         }
 
-        // The identity is kept only for the orphans of a dead postmaster. After them the inode may be reused, or
-        // another server may be started in a directory that was moved away.
+        // The identity is kept only while orphans of a dead postmaster remain. Once they are gone, the inode may be
+        // reused, or another server may be started in a directory that was moved away.
         if (server.Identity != default && (server.Postmaster() != 0 || server.IsEmpty()))
         {
             server.Identity = default;

@@ -148,7 +148,7 @@ public class Query
     public async Task Says_that_there_is_no_such_server(string message, params string[] words)
     {
         string[] cluster = words[0] == "nowhere" ? [] : ["batman"];
-        var result = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.OtherRole()) }.RunAsync([
+        var result = await new Call(Given.Three()) { Sql = new ScriptedSql(new SqlAnswer.WrongRole()) }.RunAsync([
             "query",
             .. cluster,
             "-c",

@@ -88,18 +88,18 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
         );
         var refusal = answer switch
         {
-            ApiAnswer.Answered { Code: 200 } => null,
-            ApiAnswer.Answered denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(
+            ApiAnswer.Responded { Code: 200 } => null,
+            ApiAnswer.Responded denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(
                 dcs,
                 body,
                 cancellationToken
             ),
-            ApiAnswer.Answered(var code, var text) => string.Create(
+            ApiAnswer.Responded(var code, var text) => string.Create(
                 CultureInfo.InvariantCulture,
                 $"status code={code}, ({text})"
             ),
             ApiAnswer.Unreachable(var why) => why,
-            ApiAnswer.Silent silent => $"{silent.Why}: see show-config",
+            ApiAnswer.TimedOut silent => $"{silent.Why}: see show-config",
             _ => throw new System.Diagnostics.UnreachableException(),
         };
         if (refusal is not null)
@@ -112,7 +112,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
     /// Whether the member refused only because its REST API has no authentication. Other refusals, such as by an
     /// allowlist, are deliberate and must not be bypassed through the DCS.
     /// </summary>
-    private static bool IsFromUnprotectedApi(ApiAnswer.Answered answer) =>
+    private static bool IsFromUnprotectedApi(ApiAnswer.Responded answer) =>
         answer.Code == 403 && answer.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
 
     /// <summary>Writes the patch directly to the DCS, as <c>edit-config</c> would.</summary>

@@ -140,13 +140,13 @@ internal sealed class FlushCommand : CtlCommand
     {
         switch (answer)
         {
-            case ApiAnswer.Answered { Code: 200 }:
+            case ApiAnswer.Responded { Code: 200 }:
                 context.Terminal.Line("Success: scheduled switchover deleted");
                 return true;
-            case ApiAnswer.Answered { Code: 404 }:
+            case ApiAnswer.Responded { Code: 404 }:
                 context.Terminal.Line("Failed: no switchover is scheduled");
                 return true;
-            case ApiAnswer.Answered(var code, var body):
+            case ApiAnswer.Responded(var code, var body):
                 context.Terminal.Line(
                     string.Create(
                         CultureInfo.InvariantCulture,
@@ -157,7 +157,7 @@ internal sealed class FlushCommand : CtlCommand
             case ApiAnswer.Unreachable(var why):
                 context.Log.Warning($"Member {member.Name} is not accessible: {why}");
                 return false;
-            case ApiAnswer.Silent silent:
+            case ApiAnswer.TimedOut silent:
                 context.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
                 return false;
             default:

@@ -55,7 +55,7 @@ internal static class MaintenanceMode
     }
 
     /// <summary>Sends the change to the first member that responds. Any member can write the setting.</summary>
-    private static async Task<ApiAnswer.Answered> SendAsync(
+    private static async Task<ApiAnswer.Responded> SendAsync(
         CtlContext context,
         ClusterState cluster,
         bool pause,
@@ -76,12 +76,12 @@ internal static class MaintenanceMode
             );
             switch (answer)
             {
-                case ApiAnswer.Answered answered:
+                case ApiAnswer.Responded answered:
                     return answered;
                 case ApiAnswer.Unreachable(var why):
                     context.Log.Warning($"Member {member.Name} is not accessible: {why}");
                     break;
-                case ApiAnswer.Silent silent:
+                case ApiAnswer.TimedOut silent:
                     context.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
                     break;
             }

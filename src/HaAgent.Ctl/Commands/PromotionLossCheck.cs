@@ -27,7 +27,7 @@ internal static class PromotionLossCheck
             MemberApi.Patiently,
             cancellationToken
         );
-        if (answer is not ApiAnswer.Answered { Code: 200 })
+        if (answer is not ApiAnswer.Responded { Code: 200 })
         {
             throw Refusal(Explain(context, leader, answer));
         }
@@ -42,19 +42,19 @@ internal static class PromotionLossCheck
     private static string Explain(CtlContext context, Member leader, ApiAnswer answer) =>
         answer switch
         {
-            ApiAnswer.Answered(412, var reason) =>
+            ApiAnswer.Responded(412, var reason) =>
                 $"{reason}.\nDemote the source cluster ({context.Program} demote-cluster) or shut it down cleanly, "
                     + "let its WAL arrive here, and try again.",
-            ApiAnswer.Answered { Code: 501 } => $"the standby leader {leader.Name} cannot check for missing commits. "
+            ApiAnswer.Responded { Code: 501 } => $"the standby leader {leader.Name} cannot check for missing commits. "
                 + "It runs Patroni or an older agent.\n"
                 + "Switch over to a member that runs HaAgent, "
                 + "or compare the WAL positions of both clusters yourself.",
-            ApiAnswer.Answered(var code, var text) => CheckFailed(
+            ApiAnswer.Responded(var code, var text) => CheckFailed(
                 leader,
                 FormattableString.Invariant($"status code={code}, ({text})")
             ),
             ApiAnswer.Unreachable(var reason) => CheckFailed(leader, reason),
-            ApiAnswer.Silent silent => CheckFailed(leader, silent.Why),
+            ApiAnswer.TimedOut silent => CheckFailed(leader, silent.Why),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 

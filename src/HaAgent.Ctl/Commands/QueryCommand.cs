@@ -108,13 +108,13 @@ internal sealed class QueryCommand : CtlCommand
         while (true)
         {
             var answer = target is null
-                ? new SqlAnswer.OtherRole()
+                ? new SqlAnswer.WrongRole()
                 : await context.Sql.QueryAsync(target, sql, cancellationToken);
             var output = new QueryOutput(OutputFormats.ParseLeniently(args.Text(Format)), args.Text(Delimiter) ?? "\t");
             var text = answer switch
             {
                 SqlAnswer.Rows rows => output.Render(rows),
-                SqlAnswer.OtherRole => output.RenderFailure(context.Timestamp(), NoConnection(role, member)),
+                SqlAnswer.WrongRole => output.RenderFailure(context.Timestamp(), NoConnection(role, member)),
                 SqlAnswer.Failed(var why) => output.RenderFailure(context.Timestamp(), $"ERROR, SQLSTATE: {why}"),
                 _ => throw new System.Diagnostics.UnreachableException(),
             };

@@ -160,7 +160,8 @@ internal sealed class ReinitCommand : CtlCommand
     }
 
     private static bool IsAlreadyInProgress(ApiAnswer answer) =>
-        answer is ApiAnswer.Answered refused && refused.Body.EndsWith(" already in progress", StringComparison.Ordinal);
+        answer is ApiAnswer.Responded refused
+        && refused.Body.EndsWith(" already in progress", StringComparison.Ordinal);
 
     /// <summary>Polls until all members have finished. An unresponsive member counts as still in progress.</summary>
     private static async Task AwaitAsync(
@@ -205,7 +206,7 @@ internal sealed class ReinitCommand : CtlCommand
             MemberApi.Promptly,
             cancellationToken
         );
-        return answer is ApiAnswer.Answered(_, var body)
+        return answer is ApiAnswer.Responded(_, var body)
             && ValueParsers.Text(StoredJson.Object(body)["state"]) is { } state
             && state != "creating replica";
     }

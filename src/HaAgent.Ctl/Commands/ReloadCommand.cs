@@ -58,11 +58,11 @@ internal sealed class ReloadCommand : CtlCommand
     private static string? Meaning(Member member, ApiAnswer answer, int within) =>
         answer switch
         {
-            ApiAnswer.Answered { Code: 202 } => string.Create(
+            ApiAnswer.Responded { Code: 202 } => string.Create(
                 CultureInfo.InvariantCulture,
                 $"Reload request received for member {member.Name} and will be processed within {within} seconds"
             ),
-            ApiAnswer.Answered { Code: 200 } => $"No changes to apply on member {member.Name}",
+            ApiAnswer.Responded { Code: 200 } => $"No changes to apply on member {member.Name}",
             _ => null,
         };
 }

@@ -244,9 +244,10 @@ internal sealed class RestartCommand : CtlCommand
     private static string? Meaning(Member member, ApiAnswer answer) =>
         answer switch
         {
-            ApiAnswer.Answered { Code: 200 } => $"Success: restart on member {member.Name}",
-            ApiAnswer.Answered { Code: 202 } => $"Success: restart scheduled on member {member.Name}",
-            ApiAnswer.Answered { Code: 409 } => $"Failed: another restart is already scheduled on member {member.Name}",
+            ApiAnswer.Responded { Code: 200 } => $"Success: restart on member {member.Name}",
+            ApiAnswer.Responded { Code: 202 } => $"Success: restart scheduled on member {member.Name}",
+            ApiAnswer.Responded { Code: 409 } =>
+                $"Failed: another restart is already scheduled on member {member.Name}",
             _ => null,
         };
 }

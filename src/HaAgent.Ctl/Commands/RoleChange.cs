@@ -156,14 +156,14 @@ internal sealed class RoleChange : IAsyncDisposable
             ?? throw new CtlException("This cluster has no leader");
         switch (await PostAsync(member, body, cancellationToken))
         {
-            case ApiAnswer.Answered { Code: 200 or 202 } accepted:
+            case ApiAnswer.Responded { Code: 200 or 202 } accepted:
                 Ctl.Terminal.Line($"{Ctl.Timestamp(TimestampDigits)} {accepted.Body}");
                 Print(await _store.ReadAsync(cancellationToken));
                 break;
-            case ApiAnswer.Answered refused:
+            case ApiAnswer.Responded refused:
                 Ctl.Terminal.Line(DescribeRefusal(refused));
                 break;
-            case ApiAnswer.Silent timedOut:
+            case ApiAnswer.TimedOut timedOut:
                 // The member may be executing the request. A second request through the DCS could undo its result.
                 throw new CtlException(
                     $"{Capitalized} result unknown, {member.Name} gave {timedOut.Why}: see the list command."
@@ -211,14 +211,14 @@ internal sealed class RoleChange : IAsyncDisposable
     {
         var response = await Ctl.Api.SendAsync(HttpMethod.Post, member, _action, body, Patience, cancellationToken);
         var isUnsupported =
-            response is ApiAnswer.Answered { Code: 501 } refused
+            response is ApiAnswer.Responded { Code: 501 } refused
             && refused.Body.Contains("Server does not support this operation", StringComparison.Ordinal);
         return isUnsupported
             ? await Ctl.Api.SendAsync(HttpMethod.Post, member, "failover", body, Patience, cancellationToken)
             : response;
     }
 
-    private string DescribeRefusal(ApiAnswer.Answered refused)
+    private string DescribeRefusal(ApiAnswer.Responded refused)
     {
         var outcome = refused.Body.Contains("status unknown", StringComparison.Ordinal) ? "result unknown" : "failed";
         return string.Create(

@@ -68,10 +68,10 @@ internal sealed class VersionCommand : CtlCommand
         );
         return answer switch
         {
-            ApiAnswer.Answered(_, var body) => FromStatus(body)
+            ApiAnswer.Responded(_, var body) => FromStatus(body)
                 ?? $"failed to get version: not a status document: {body}",
             ApiAnswer.Unreachable(var why) => $"failed to get version: {why}",
-            ApiAnswer.Silent silent => $"failed to get version: {silent.Why}",
+            ApiAnswer.TimedOut silent => $"failed to get version: {silent.Why}",
             _ => throw new System.Diagnostics.UnreachableException(),
         };
     }

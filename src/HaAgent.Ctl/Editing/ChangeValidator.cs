@@ -89,9 +89,9 @@ internal static class ChangeValidator
             );
             switch (answer)
             {
-                case ApiAnswer.Answered { Code: 200 }:
+                case ApiAnswer.Responded { Code: 200 }:
                     return;
-                case ApiAnswer.Answered { Code: 422, Body: var lines }:
+                case ApiAnswer.Responded { Code: 422, Body: var lines }:
                     throw Rejection(lines.TrimEnd());
                 default:
                     failures.Add($"{member.Name}: {Describe(answer)}");
@@ -116,9 +116,9 @@ internal static class ChangeValidator
     private static string Describe(ApiAnswer answer) =>
         answer switch
         {
-            ApiAnswer.Answered answered => FormattableString.Invariant($"status code={answered.Code}"),
+            ApiAnswer.Responded answered => FormattableString.Invariant($"status code={answered.Code}"),
             ApiAnswer.Unreachable unreachable => unreachable.Why,
-            ApiAnswer.Silent silent => silent.Why,
+            ApiAnswer.TimedOut silent => silent.Why,
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 }

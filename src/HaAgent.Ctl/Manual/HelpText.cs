@@ -43,7 +43,7 @@ internal sealed class HelpText(string program, bool isColoured)
             );
         }
 
-        _text.Append($"\n  Run \"{program} COMMAND --help\" for details, or \"{program} man\" for the manual.\n");
+        _text.Append($"\n  Run \"{program} COMMAND --help\" for details.\n  Run \"{program} man\" for the manual.\n");
         return _text.ToString();
     }
 

@@ -17,7 +17,7 @@ internal sealed class ActionReport(CtlContext context)
     /// <returns>Whether the request succeeded.</returns>
     public bool Tell(Member member, string action, ApiAnswer answer, bool silent = false)
     {
-        var done = answer is ApiAnswer.Answered { Code: < FirstRefusal };
+        var done = answer is ApiAnswer.Responded { Code: < FirstRefusal };
         if (!done || !silent)
         {
             Tell(member, action, answer, done ? $"Success: {action} for member {member.Name}" : null);
@@ -33,17 +33,17 @@ internal sealed class ActionReport(CtlContext context)
         context.Terminal.Line(
             answer switch
             {
-                ApiAnswer.Answered when said is not null => said,
-                ApiAnswer.Answered(var code, var body) => string.Create(
+                ApiAnswer.Responded when said is not null => said,
+                ApiAnswer.Responded(var code, var body) => string.Create(
                     CultureInfo.InvariantCulture,
                     $"Failed: {action} for member {member.Name}, status code={code}, ({body})"
                 ),
                 ApiAnswer.Unreachable(var why) => $"Failed: {action} for member {member.Name}, {why}",
-                ApiAnswer.Silent timedOut => $"Failed: {action} for member {member.Name}, {timedOut.Why}",
+                ApiAnswer.TimedOut timedOut => $"Failed: {action} for member {member.Name}, {timedOut.Why}",
                 _ => throw new System.Diagnostics.UnreachableException(),
             }
         );
-        if (answer is not ApiAnswer.Answered)
+        if (answer is not ApiAnswer.Responded)
         {
             _unreached.Add(member.Name.Value);
         }

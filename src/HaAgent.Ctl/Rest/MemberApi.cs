@@ -97,7 +97,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         catch (OperationCanceledException)
             when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            return new ApiAnswer.Silent(patience);
+            return new ApiAnswer.TimedOut(patience);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -125,7 +125,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         // it.
         var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellationToken));
         var printable = PrintableText.Escape(text.Replace("\r\n", "\n", StringComparison.Ordinal), keep: "\n\t");
-        return new ApiAnswer.Answered((int)response.StatusCode, printable);
+        return new ApiAnswer.Responded((int)response.StatusCode, printable);
     }
 
     private HttpRequestMessage Request(HttpMethod method, Uri url, JsonObject? body)

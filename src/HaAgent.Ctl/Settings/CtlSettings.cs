@@ -43,11 +43,11 @@ internal sealed record CtlSettings
         };
 
     /// <summary>The TLS settings for the members' REST APIs, without credentials.</summary>
-    /// <exception cref="ConfigurationException">They are incomplete, or a password file cannot be read.</exception>
+    /// <exception cref="ConfigurationException">A setting is missing or a password file is unreadable.</exception>
     public CtlOptions ReadTls() => CtlOptions.ReadTls(WithSecret("ctl.keyfile_password"), Insecure);
 
     /// <summary>The credentials for the members' REST APIs; null if there are none.</summary>
-    /// <exception cref="ConfigurationException">They are incomplete, or a password file cannot be read.</exception>
+    /// <exception cref="ConfigurationException">A setting is missing or a password file is unreadable.</exception>
     public BasicCredentials? ReadCredentials()
     {
         var ctl = Configuration["ctl"] as JsonObject;

@@ -37,7 +37,7 @@ internal abstract record SqlAnswer
     public sealed record Rows(string[] Columns, IReadOnlyList<JsonNode?[]> Values) : SqlAnswer;
 
     /// <summary>The server is a primary but a standby was requested, or vice versa.</summary>
-    public sealed record OtherRole : SqlAnswer;
+    public sealed record WrongRole : SqlAnswer;
 
     /// <summary>The connection or the statement failed.</summary>
     /// <param name="Why">The SQLSTATE, or a one-line error message if there is none.</param>

@@ -41,7 +41,7 @@ internal sealed class NpgsqlServers(Func<string, string?> variable) : ISqlServer
             {
                 if (target.InRecovery is { } wanted && await IsInRecoveryAsync(connection, cancellationToken) != wanted)
                 {
-                    return new SqlAnswer.OtherRole();
+                    return new SqlAnswer.WrongRole();
                 }
 
                 return await ReadAsync(connection, sql, cancellationToken);

@@ -37,7 +37,7 @@ public class MemberApiTests
             TimeSpan.FromMilliseconds(300),
             TestContext.Current.CancellationToken
         );
-        Assert.IsType<ApiAnswer.Silent>(answer);
+        Assert.IsType<ApiAnswer.TimedOut>(answer);
     }
 
     [Theory]
