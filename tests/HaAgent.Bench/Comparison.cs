@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace HaAgent.Bench;
 
-/// <summary>The table: a line for each figure of ours, and beside it what the other contender has of the same, if there is one.</summary>
+/// <summary>
+/// The result table. It has one row for each measurement of HaAgent, with the value of the other agent and the ratio if
+/// another agent was measured.
+/// </summary>
 internal sealed class Comparison
 {
     private readonly List<string[]> _rows;
@@ -17,22 +20,13 @@ internal sealed class Comparison
         );
     }
 
-    /// <summary>Aligned, for a terminal.</summary>
+    /// <summary>Formats the table with aligned columns, for a terminal.</summary>
     public string Plain()
     {
         var widths = _rows[0].Select((_, column) => _rows.Max(row => row[column].Length)).ToArray();
-        return string.Join(
-            '\n',
-            _rows.Select(row =>
-                string.Join(
-                        "   ",
-                        row.Select(
-                            (cell, column) => column == 0 ? cell.PadRight(widths[0]) : cell.PadLeft(widths[column])
-                        )
-                    )
-                    .TrimEnd()
-            )
-        );
+        return string.Join('\n', _rows.Select(row => string.Join("   ", row.Select(Pad)).TrimEnd()));
+
+        string Pad(string cell, int column) => column == 0 ? cell.PadRight(widths[0]) : cell.PadLeft(widths[column]);
     }
 
     public string Markdown()

@@ -4,7 +4,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Bench;
 
-/// <summary>One of the agents that are compared, with an idle cluster of three and an etcd of its own.</summary>
+/// <summary>An idle three-node cluster, with its own etcd, that runs one of the agents being compared.</summary>
 internal sealed class Contender : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
@@ -15,10 +15,10 @@ internal sealed class Contender : IAsyncDisposable
     private Contender(string name, TestCluster cluster, string ctl, AgentProcess leader) =>
         (Name, _cluster, _ctl, Leader) = (name, cluster, ctl, leader);
 
-    /// <summary>With its version.</summary>
+    /// <summary>The name and version of the agent.</summary>
     public string Name { get; }
 
-    /// <summary>Its column of the table.</summary>
+    /// <summary>The measurements so far, which form this agent's column of the result table.</summary>
     public List<Figure> Figures { get; } = [];
 
     public AgentProcess Leader { get; }
@@ -27,8 +27,9 @@ internal sealed class Contender : IAsyncDisposable
 
     public IReadOnlyList<AgentProcess> Nodes => _cluster.Nodes;
 
-    /// <param name="agent">The program; null: ours.</param>
-    /// <param name="ctl">Its command-line tool.</param>
+    /// <summary>Starts the cluster and waits for its leader.</summary>
+    /// <param name="agent">The agent's executable, or null for HaAgent.</param>
+    /// <param name="ctl">The executable of the agent's command-line tool.</param>
     public static async Task<Contender> StartAsync(string name, string? agent, string ctl, CancellationToken stop)
     {
         var options = new ClusterOptions
@@ -36,7 +37,7 @@ internal sealed class Contender : IAsyncDisposable
             Scope = "bench",
             Witness = false,
             AgentProgram = agent,
-            Password = "bench", // Patroni stumbles over letters beyond ASCII
+            Password = "bench", // Patroni fails on the non-ASCII default password
             TtlSeconds = 30,
             LoopWaitSeconds = 10,
             RetryTimeoutSeconds = 10,
@@ -45,7 +46,7 @@ internal sealed class Contender : IAsyncDisposable
         return new Contender(name, cluster, ctl, await cluster.WaitForLeaderAsync(Patience, stop: stop));
     }
 
-    /// <summary>Waits for a few cycles in which nobody asks the agents anything: they are seen in the store alone.</summary>
+    /// <summary>Waits for a few HA cycles. It polls only etcd, so that the agents receive no requests.</summary>
     public async Task SettleAsync()
     {
         const int Renewals = 3;
@@ -55,20 +56,23 @@ internal sealed class Contender : IAsyncDisposable
         }
     }
 
-    /// <exception cref="InvalidOperationException">Somebody else leads now, or a replica is lost: this was no idle cluster.</exception>
+    /// <summary>Checks that the cluster is still healthy and has the same leader.</summary>
+    /// <exception cref="InvalidOperationException">The leader has changed, or a replica is not streaming.</exception>
     public async Task CheckAsync()
     {
         if (await _cluster.LeaderAsync() != Leader || (await _cluster.StreamingAsync()).Count != Nodes.Count - 1)
         {
             throw new InvalidOperationException(
-                $"The cluster of {Name} did not stay as it was: nothing can be said of it at rest.\n{_cluster.Report()}"
+                $"The {Name} cluster changed its leader or lost a replica, so the measurements are invalid.\n{_cluster.Report()}"
             );
         }
     }
 
     public Task<EtcdCalls> CallsAsync() => EtcdCalls.ReadAsync(_cluster.Store);
 
-    /// <summary>The agent's process, and after it that of the lease guard, which only ours has.</summary>
+    /// <summary>
+    /// Returns the PID of the agent, followed by that of its lease guard. Patroni has no lease guard.
+    /// </summary>
     public static IReadOnlyList<int> ProcessesOf(AgentProcess node) =>
         [
             node.Agent.Pid,
@@ -81,7 +85,7 @@ internal sealed class Contender : IAsyncDisposable
     public string Url(string path) =>
         string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{Leader.Configuration.RestPort}{path}");
 
-    /// <summary>Runs <c>list</c> as an operator would; returns how long it took from the start to the exit.</summary>
+    /// <summary>Runs the <c>list</c> command and returns the time from its start to its exit.</summary>
     public async Task<TimeSpan> ListAsync() =>
         (await Command.RunAsync(_ctl, ["-c", Leader.ConfigurationFile, "list"], Patience)).OrThrow().Took;
 

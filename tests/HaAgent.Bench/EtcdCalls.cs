@@ -4,10 +4,11 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Bench;
 
-/// <summary>What the clients of an etcd have asked of it since its start, by method.</summary>
+/// <summary>The number of calls that an etcd cluster has received, by gRPC method.</summary>
 /// <remarks>
-/// By its own <c>/metrics</c>: a call without a stream counts when it begins, a stream by each message from the client, such as one renewal of a lease.
-/// What comes through the JSON gateway, as Patroni's calls do, is passed on as the same calls.
+/// The numbers come from etcd's <c>/metrics</c>. A unary call counts once. A stream counts once for each message from
+/// the client, such as a lease renewal. Patroni uses the JSON gateway, whose requests etcd counts as the same gRPC
+/// calls.
 /// </remarks>
 internal sealed partial class EtcdCalls
 {
@@ -24,11 +25,11 @@ internal sealed partial class EtcdCalls
         if (counters.Length == 0)
         {
             throw new InvalidOperationException(
-                "This etcd does not count its calls in grpc_server_started_total and grpc_server_msg_received_total."
+                "This etcd does not export grpc_server_started_total and grpc_server_msg_received_total."
             );
         }
 
-        return new(
+        return new EtcdCalls(
             counters
                 .Where(found =>
                     found.Groups["counts"].Value == (found.Groups["type"].Value == "unary" ? "started" : "msg_received")
@@ -46,7 +47,7 @@ internal sealed partial class EtcdCalls
             )
         );
 
-    /// <summary>The methods that were called, the most frequent first: <c>Range 12.0, Txn 6.0</c>.</summary>
+    /// <summary>Formats the calls per minute, the most frequent method first: <c>Range 12.0, Txn 6.0</c>.</summary>
     public string PerMinute(TimeSpan during) =>
         string.Join(
             ", ",

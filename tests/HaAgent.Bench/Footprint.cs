@@ -4,30 +4,33 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Bench;
 
-/// <summary>How heavy our agent is at rest and how fast it answers, with another beside it. All figures go to the contenders.</summary>
-/// <param name="contenders">Ours first.</param>
+/// <summary>
+/// Measures the resource usage of idle agents and their response times, and adds the results to each cluster.
+/// </summary>
+/// <param name="contenders">The clusters to measure. The first one runs HaAgent.</param>
 internal sealed class Footprint(IReadOnlyList<Contender> contenders, CancellationToken stop)
 {
     private const int Lists = 10;
 
     private readonly List<string> _remarks =
     [
-        $"Three nodes each on this machine, with PostgreSQL {PostgresInstallation.Major} and an etcd of one member; loop_wait 10, ttl 30.",
-        "The lease guard is a second process of our agent; Patroni has none.",
-        "A call to etcd is a call without a stream, or a message into a stream, such as the renewal of a lease.",
+        $"Each cluster has three nodes on this machine, PostgreSQL {PostgresInstallation.Major} and a single etcd member, with loop_wait=10 and ttl=30.",
+        "The lease guard is a second process that HaAgent runs on each node. Patroni has no such process.",
+        "An etcd call is a unary gRPC call or one message on a gRPC stream, such as a lease renewal.",
     ];
 
-    /// <param name="idle">How long the clusters are left alone.</param>
-    /// <returns>What a reader of the table must know, in whole sentences.</returns>
+    /// <summary>Runs all measurements.</summary>
+    /// <param name="idle">How long to measure the idle clusters.</param>
+    /// <returns>The notes to print below the result table.</returns>
     public async Task<IReadOnlyList<string>> MeasureAsync(TimeSpan idle)
     {
-        Console.WriteLine("Waiting until nothing has happened for half a minute.");
+        Console.WriteLine("Waiting about 30 s for the clusters to become idle.");
         await Task.WhenAll(contenders.Select(contender => contender.SettleAsync())).WaitAsync(stop);
         Console.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"Leaving them alone for {idle.TotalMinutes} min.")
+            string.Create(CultureInfo.InvariantCulture, $"Measuring idle resource usage for {idle.TotalMinutes} min.")
         );
         await RestAsync(idle);
-        Console.WriteLine("Asking them.");
+        Console.WriteLine("Measuring response times.");
         _remarks.AddRange(await HttpAnswers.MeasureAsync(contenders, stop));
         await ListAsync();
         contenders[0].Figures.AddRange([Size(AgentBinaries.Agent), Size(AgentBinaries.Ctl)]);
@@ -35,7 +38,9 @@ internal sealed class Footprint(IReadOnlyList<Contender> contenders, Cancellatio
         return _remarks;
     }
 
-    /// <summary>All at the same time: whatever else the machine does meets each of them.</summary>
+    /// <summary>
+    /// Measures all clusters at the same time, so that other load on the machine affects them equally.
+    /// </summary>
     private async Task RestAsync(TimeSpan idle)
     {
         var machine = MachineLoad.Now();
@@ -46,11 +51,11 @@ internal sealed class Footprint(IReadOnlyList<Contender> contenders, Cancellatio
         _remarks.Add(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"While they were left alone, {busy * 100:0} % of this machine's {Environment.ProcessorCount} processors was in use. The figures count only when that is little."
+                $"During the idle measurement, this machine's {Environment.ProcessorCount} CPUs were {busy * 100:0}% busy. The results are reliable only if this value is low."
             )
         );
         _remarks.AddRange(
-            contenders.Zip(calls, (contender, methods) => $"Calls to etcd a minute, {contender.Name}: {methods}.")
+            contenders.Zip(calls, (contender, methods) => $"etcd calls per minute by {contender.Name}: {methods}.")
         );
         await CheckAsync();
     }
@@ -67,7 +72,9 @@ internal sealed class Footprint(IReadOnlyList<Contender> contenders, Cancellatio
 
         foreach (var (contender, all) in times)
         {
-            contender.Figures.Add(new("haagentctl list or patronictl list, start to exit", Median.Of(all), "0.000 s"));
+            contender.Figures.Add(
+                new Figure("Run time of haagentctl list or patronictl list", Median.Of(all), "0.000 s")
+            );
         }
     }
 
@@ -82,7 +89,7 @@ internal sealed class Footprint(IReadOnlyList<Contender> contenders, Cancellatio
     private static Figure Size(string program)
     {
         const double Mebibyte = 1 << 20;
-        return new(
+        return new Figure(
             $"Size of {Path.GetFileName(program)}",
             AgentBinaries.FilesOfProgram(program).Sum(file => new FileInfo(file).Length) / Mebibyte,
             "0.0 MB"

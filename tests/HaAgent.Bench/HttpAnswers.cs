@@ -3,7 +3,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Bench;
 
-/// <summary>How fast the leaders' REST APIs answer 32 clients that ask as fast as they can.</summary>
+/// <summary>Measures the throughput and latency of each leader's REST API with 32 concurrent clients.</summary>
 internal static class HttpAnswers
 {
     private const int Connections = 32;
@@ -12,8 +12,8 @@ internal static class HttpAnswers
 
     private static readonly string[] Paths = ["/patroni", "/cluster", "/metrics", "/primary"];
 
-    /// <summary>Notes each contender's figures: of three rounds the middle one.</summary>
-    /// <returns>What went wrong, in whole sentences.</returns>
+    /// <summary>Adds the median of three rounds to the results of each cluster.</summary>
+    /// <returns>A note for each endpoint on which <c>wrk</c> reported errors.</returns>
     public static async Task<IReadOnlyList<string>> MeasureAsync(
         IReadOnlyList<Contender> contenders,
         CancellationToken stop
@@ -22,8 +22,8 @@ internal static class HttpAnswers
         var troubles = new List<string>();
         foreach (var path in Paths)
         {
-            // They take turns, so that a noisy moment of the machine meets all of them.
-            var loads = new List<(Contender Of, HttpLoad Load)>();
+            // Alternate between the clusters, so that a burst of other load on the machine affects all of them.
+            var loads = new List<(Contender Cluster, HttpLoad Load)>();
             for (var turn = 0; turn < Rounds * contenders.Count; turn++)
             {
                 stop.ThrowIfCancellationRequested();
@@ -31,18 +31,26 @@ internal static class HttpAnswers
                 loads.Add((contender, await HttpLoad.RunAsync(contender.Url(path), Connections, Seconds)));
             }
 
-            foreach (var rounds in loads.GroupBy(load => load.Of, load => load.Load))
+            foreach (var rounds in loads.GroupBy(load => load.Cluster, load => load.Load))
             {
                 rounds.Key.Figures.Add(
-                    new($"GET {path}, answers a second", Median.Of(rounds.Select(load => Number(load.Rate))), "#,0")
+                    new Figure(
+                        $"GET {path}, requests per second",
+                        Median.Of(rounds.Select(load => Number(load.Rate))),
+                        "#,0"
+                    )
                 );
                 rounds.Key.Figures.Add(
-                    new($"GET {path}, median", Median.Of(rounds.Select(load => Milliseconds(load.Median))), "0.00 ms")
+                    new Figure(
+                        $"GET {path}, median latency",
+                        Median.Of(rounds.Select(load => Milliseconds(load.Median))),
+                        "0.00 ms"
+                    )
                 );
                 if (rounds.LastOrDefault(load => load.Errors.Length > 0) is { Errors: var errors })
                 {
                     troubles.Add(
-                        $"wrk had trouble with GET {path} of {rounds.Key.Name}, the last time in {Seconds} s: {errors}."
+                        $"wrk reported errors for GET {path} on {rounds.Key.Name}. Last affected {Seconds} s round: {errors}."
                     );
                 }
             }
@@ -51,14 +59,14 @@ internal static class HttpAnswers
         return troubles;
     }
 
-    /// <summary>wrk writes <c>850.00us</c>, <c>1.23ms</c> or <c>1.02s</c>.</summary>
+    /// <summary>Parses a duration as <c>wrk</c> prints it: <c>850.00us</c>, <c>1.23ms</c> or <c>1.02s</c>.</summary>
     private static double Milliseconds(string time) =>
         time switch
         {
             [.. var number, 'u', 's'] => Number(number) / 1000,
             [.. var number, 'm', 's'] => Number(number),
             [.. var number, 's'] => Number(number) * 1000,
-            _ => throw new FormatException($"wrk says '{time}': no time in seconds or less."),
+            _ => throw new FormatException($"Cannot parse the duration '{time}' in the output of wrk."),
         };
 
     private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);

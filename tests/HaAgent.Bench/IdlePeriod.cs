@@ -1,6 +1,6 @@
 namespace HaAgent.Bench;
 
-/// <summary>What the agents of one contender use while nobody asks them anything.</summary>
+/// <summary>Measures the resources that the agents of one cluster use while they receive no requests.</summary>
 internal sealed class IdlePeriod
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
@@ -20,8 +20,8 @@ internal sealed class IdlePeriod
     public static async Task<IdlePeriod> BeginAsync(Contender contender) =>
         new(contender, await contender.CallsAsync());
 
-    /// <summary>Notes the contender's figures.</summary>
-    /// <returns>Which calls etcd got a minute.</returns>
+    /// <summary>Ends the measurement and adds its results to the cluster.</summary>
+    /// <returns>The etcd calls per minute by method, as text.</returns>
     public async Task<string> EndAsync()
     {
         var now = _before.Keys.ToDictionary(pid => pid, ProcessUse.Of);
@@ -31,16 +31,16 @@ internal sealed class IdlePeriod
         var guard = leader.Skip(1).ToArray();
         _contender.Figures.AddRange([
             .. Memory(leader, guard),
-            Time("Processor time a minute, leader's agent with its guard", leader),
-            .. guard.Length > 0 ? [Time("- the guard alone", guard)] : Array.Empty<Figure>(),
-            Time("Processor time a minute, all three", now.Keys),
-            new(
-                "Wake-ups a second, leader's agent with its guard",
+            Time("CPU time per minute, leader's agent and guard", leader),
+            .. guard.Length > 0 ? [Time("- guard only", guard)] : Array.Empty<Figure>(),
+            Time("CPU time per minute, all three nodes", now.Keys),
+            new Figure(
+                "Wake-ups per second, leader's agent and guard",
                 leader.Sum(pid => now[pid].WaitsSince(_before[pid])) / during.TotalSeconds,
                 "0.0"
             ),
-            new("Threads, leader's agent with its guard", leader.Sum(pid => now[pid].Threads), "0"),
-            new("Calls to etcd a minute, all three", calls.All / during.TotalMinutes, "0.0"),
+            new Figure("Threads, leader's agent and guard", leader.Sum(pid => now[pid].Threads), "0"),
+            new Figure("etcd calls per minute, all three nodes", calls.All / during.TotalMinutes, "0.0"),
         ]);
         return calls.PerMinute(during);
 
@@ -57,16 +57,16 @@ internal sealed class IdlePeriod
     {
         const string Unit = "0.0 MB";
         var all = ProcessMemory.Of(leader);
-        yield return new("Resident memory, leader's agent with its guard", all.Resident, Unit);
+        yield return new Figure("Resident memory (RSS), leader's agent and guard", all.Resident, Unit);
         if (guard.Count > 0)
         {
-            yield return new("- the guard alone", ProcessMemory.Of(guard).Resident, Unit);
+            yield return new Figure("- guard only", ProcessMemory.Of(guard).Resident, Unit);
         }
 
-        yield return new("- shared pages divided among their users", all.Proportional, Unit);
-        yield return new("- private pages alone", all.Private, Unit);
-        yield return new(
-            "Resident memory, a replica's agent with its guard",
+        yield return new Figure("- proportional set size (PSS)", all.Proportional, Unit);
+        yield return new Figure("- private pages only (USS)", all.Private, Unit);
+        yield return new Figure(
+            "Resident memory (RSS), replica's agent and guard",
             ProcessMemory.Of(Contender.ProcessesOf(_contender.Replica)).Resident,
             Unit
         );

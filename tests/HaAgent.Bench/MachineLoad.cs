@@ -2,20 +2,22 @@ using System.Globalization;
 
 namespace HaAgent.Bench;
 
-/// <summary>What all processors together have done since the machine was started, in ticks of /proc/stat.</summary>
+/// <summary>The time of all CPUs since the machine booted, in the ticks of <c>/proc/stat</c>.</summary>
 internal sealed record MachineLoad(double Busy, double All)
 {
     public static MachineLoad Now()
     {
-        // cpu user nice system idle iowait irq softirq steal guest guest_nice; the last two are part of the first two
+        // The columns are: cpu user nice system idle iowait irq softirq steal guest guest_nice. The last two are
+        // already included in user and nice.
         var ticks = File.ReadLines("/proc/stat")
             .First()
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)[1..9]
             .Select(text => double.Parse(text, CultureInfo.InvariantCulture))
             .ToArray();
-        return new(ticks.Sum() - ticks[3] - ticks[4], ticks.Sum());
+        var (idle, ioWait) = (ticks[3], ticks[4]);
+        return new MachineLoad(ticks.Sum() - idle - ioWait, ticks.Sum());
     }
 
-    /// <summary>The busy part of the time since then: 0 to 1.</summary>
+    /// <summary>Returns the CPU utilization since an earlier reading, from 0 to 1.</summary>
     public double Since(MachineLoad before) => (Busy - before.Busy) / (All - before.All);
 }

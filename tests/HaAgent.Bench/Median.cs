@@ -2,7 +2,7 @@ namespace HaAgent.Bench;
 
 internal static class Median
 {
-    /// <summary>The middle value; of an even number the mean of the two in the middle.</summary>
+    /// <summary>Returns the middle value, or the mean of the two middle values if the count is even.</summary>
     public static double Of(IEnumerable<double> values)
     {
         var sorted = values.Order().ToArray();

@@ -2,16 +2,22 @@ using System.Globalization;
 
 namespace HaAgent.Bench;
 
-/// <summary>The words after <c>./build.sh bench footprint</c>.</summary>
-/// <param name="OursAlone">Patroni is left out.</param>
-/// <param name="Idle">How long the clusters are left alone.</param>
-/// <param name="Programs">The folder with the programs to measure; null: what was published last.</param>
+/// <summary>The command-line options of <c>./build.sh bench footprint</c>.</summary>
+/// <param name="OursAlone">Whether to measure only HaAgent.</param>
+/// <param name="Idle">How long to measure the idle clusters.</param>
+/// <param name="Programs">
+/// The directory with the executables to measure, or null for the most recently published ones.
+/// </param>
 internal sealed record Options(bool OursAlone, TimeSpan Idle, string? Programs)
 {
-    public const string Usage =
-        "Usage: ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR, with haagent and haagentctl in it]";
+    public const string Usage = """
+        Usage: ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR]
+          --ours       Measure only HaAgent, without Patroni.
+          --minutes N  Measure idle resource usage for N minutes (default 2).
+          --bin DIR    Measure the haagent and haagentctl executables in DIR.
+        """;
 
-    /// <summary>Null when they make no sense.</summary>
+    /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static Options? Parse(ReadOnlySpan<string> words) =>
         words switch
         {

@@ -4,12 +4,16 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Bench;
 
-/// <summary>Patroni from Debian's package, as <c>patroni.sh</c> unpacks it.</summary>
-/// <param name="Name">With its version.</param>
+/// <summary>Patroni from the Debian package, as <c>patroni.sh</c> unpacks it.</summary>
+/// <param name="Name">The product name and version.</param>
 internal sealed record Patroni(string Name, string Agent, string Ctl)
 {
-    /// <returns>It; or null and a sentence that says why not.</returns>
-    public static async Task<(Patroni? Found, string Missing)> UnpackAsync(TempFolder folder, string repository)
+    /// <summary>Downloads the package if necessary and unpacks it.</summary>
+    /// <returns>The installation, or null and a message that explains why Patroni is unavailable.</returns>
+    public static async Task<(Patroni? Installation, string SkipMessage)> UnpackAsync(
+        TempFolder folder,
+        string repository
+    )
     {
         var unpacked = await Command.RunAsync(
             Path.Combine(repository, "tests/HaAgent.Bench/patroni.sh"),
@@ -18,7 +22,7 @@ internal sealed record Patroni(string Name, string Agent, string Ctl)
         );
         if (unpacked.ExitCode != 0)
         {
-            return (null, $"Patroni is left out: {unpacked.Err.TrimEnd().Split('\n')[^1]}");
+            return (null, $"Skipping Patroni: {unpacked.Err.TrimEnd().Split('\n')[^1]}");
         }
 
         var version = (await Command.RunAsync(folder.File("patroni"), ["--version"], TimeSpan.FromMinutes(1)))

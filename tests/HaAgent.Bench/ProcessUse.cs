@@ -4,39 +4,51 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Bench;
 
-/// <summary>What a process has used since its start.</summary>
-/// <param name="Processor">User and system time of all its threads, and of the commands that it ran to their end.</param>
-/// <param name="Waits">By thread: how often it has gone to sleep, and so was woken (voluntary context switches).</param>
+/// <summary>The CPU time and the wake-ups of a process since it started.</summary>
+/// <param name="Processor">The user and system time of all its threads and of its children that have exited.</param>
+/// <param name="Waits">The number of voluntary context switches, by thread id.</param>
 internal sealed partial record ProcessUse(TimeSpan Processor, IReadOnlyDictionary<int, long> Waits)
 {
-    private const int TicksPerSecond = 100; // USER_HZ: the same on every Linux that .NET runs on
+    private const int TicksPerSecond = 100; // USER_HZ, the same on every Linux that .NET supports
 
     public int Threads => Waits.Count;
 
     public static ProcessUse Of(int pid) => new(OwnTime(pid) + TimeOfCommands(pid), WaitsOf(pid));
 
-    /// <summary>Wake-ups since then, but for those of threads that have ended.</summary>
+    /// <summary>Returns the wake-ups since an earlier reading. Threads that have exited are not counted.</summary>
     public long WaitsSince(ProcessUse before) =>
         Waits.Sum(thread => thread.Value - before.Waits.GetValueOrDefault(thread.Key));
 
-    /// <summary>By the processor clock of the process: /proc has the same sum in steps of 10 ms, a quarter of what is measured here.</summary>
+    /// <summary>
+    /// Reads the CPU-time clock of the process. <c>/proc</c> reports the same time in steps of 10 ms, which is too
+    /// coarse for an idle agent.
+    /// </summary>
     private static TimeSpan OwnTime(int pid)
     {
         if (clock_getcpuclockid(pid, out var clock) is not 0 and var error)
         {
-            throw new Win32Exception(error, $"The processor clock of process {pid}");
+            throw new Win32Exception(error, $"Cannot read the CPU-time clock of process {pid}");
         }
 
         return clock_gettime(clock, out var time) == 0
             ? TimeSpan.FromSeconds(time.Seconds) + TimeSpan.FromTicks(time.Nanoseconds / TimeSpan.NanosecondsPerTick)
-            : throw new Win32Exception(Marshal.GetLastPInvokeError(), $"The processor clock of process {pid}");
+            : throw new Win32Exception(
+                Marshal.GetLastPInvokeError(),
+                $"Cannot read the CPU-time clock of process {pid}"
+            );
     }
 
     private static TimeSpan TimeOfCommands(int pid)
     {
+        // These are the field numbers from proc(5). Field 3 is the first one after the process name.
+        const int FirstField = 3;
+        const int ChildrenUserTimeField = 16;
+        const int ChildrenSystemTimeField = 17;
         var stat = File.ReadAllText($"/proc/{pid}/stat");
-        var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' '); // proc(5) counts from 1, and these begin with the third
-        return TimeSpan.FromSeconds((double)(Number(fields[16 - 3]) + Number(fields[17 - 3])) / TicksPerSecond);
+        var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
+        var userTicks = Number(fields[ChildrenUserTimeField - FirstField]);
+        var systemTicks = Number(fields[ChildrenSystemTimeField - FirstField]);
+        return TimeSpan.FromSeconds((double)(userTicks + systemTicks) / TicksPerSecond);
     }
 
     private static Dictionary<int, long> WaitsOf(int pid)

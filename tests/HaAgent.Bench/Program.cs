@@ -4,7 +4,8 @@ using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
-// How heavy the agent is at rest, and how fast it answers, beside Patroni: a table on the terminal, and in artifacts/.
+// Compares the idle resource usage and the response times of HaAgent and Patroni. The result table is printed and also
+// saved in artifacts/.
 if (Options.Parse(args) is not { } options)
 {
     Console.Error.WriteLine(Options.Usage);
@@ -19,17 +20,18 @@ if (options.Programs is { } programs)
 
 return await Interactive.RunAsync(async stop =>
 {
-    var repository = AgentBinaries.RepositoryFolder ?? throw new InvalidOperationException("Not run from a checkout.");
+    var repository = AgentBinaries.RepositoryFolder
+        ?? throw new InvalidOperationException("The benchmark must be run from a checkout of the repository.");
     using var folder = TempFolder.Create("patroni");
     var (patroni, missing) = options.OursAlone
-        ? (null, "Patroni is left out, as asked.")
+        ? (null, "Skipping Patroni because of --ours.")
         : await Patroni.UnpackAsync(folder, repository).WaitAsync(stop);
     var version = (await Command.RunAsync(AgentBinaries.Agent, ["--version"], TimeSpan.FromMinutes(1)))
         .OrThrow()
         .Out.Trim();
-    Console.WriteLine($"Starting three nodes of {version}.");
+    Console.WriteLine($"Starting a three-node cluster with {version}.");
     await using var ours = await Contender.StartAsync(version, agent: null, AgentBinaries.Ctl, stop);
-    Console.WriteLine(patroni is null ? missing : $"Starting three nodes of {patroni.Name}.");
+    Console.WriteLine(patroni is null ? missing : $"Starting a three-node cluster with {patroni.Name}.");
     await using var other = patroni is null
         ? null
         : await Contender.StartAsync(patroni.Name, patroni.Agent, patroni.Ctl, stop);
@@ -48,6 +50,6 @@ return await Interactive.RunAsync(async stop =>
         $"{table.Markdown()}\n\n{string.Concat(remarks.Select(remark => $"- {remark}\n"))}",
         stop
     );
-    Console.WriteLine($"\nThe same as Markdown: {Path.GetRelativePath(repository, file)}");
+    Console.WriteLine($"\nSaved as Markdown: {Path.GetRelativePath(repository, file)}");
     return 0;
 });

@@ -1,38 +1,42 @@
 #!/usr/bin/env bash
-# patroni.sh FOLDER PACKAGES: Debian's newest Patroni as FOLDER/patroni and FOLDER/patronictl, to compare with. Nothing is installed, and no
-# root is needed: the packages are unpacked in FOLDER. PACKAGES keeps them for the next time. The last line of a failure says why.
+# Usage: patroni.sh DIRECTORY PACKAGES
+#
+# Unpacks Debian's newest Patroni into DIRECTORY for the benchmark, and creates the commands DIRECTORY/patroni and
+# DIRECTORY/patronictl. The script installs nothing and does not need root. It caches the downloaded packages in the
+# directory PACKAGES. If it fails, the last line of standard error gives the reason.
 set -euo pipefail
 
-readonly folder=$1 packages=$2
-readonly modules=$folder/root/usr/lib/python3/dist-packages
+readonly directory=$1 packages=$2
+readonly modules=$directory/root/usr/lib/python3/dist-packages
 
 fail() {
   printf '%s\n' "$*" >&2
   exit 1
 }
 
-# Patroni, and the Python modules that it needs and this system lacks.
+# Downloads Patroni and those of its Python dependencies that are not installed.
 download() {
-  # Lists of our own: this system's sources, for modules that fit its Python, and sid for Patroni alone.
-  mkdir -p "$folder/state/lists/partial" "$folder/cache/archives/partial"
+  # Use private package lists. The modules come from this system's sources, so that they match its Python.
+  # Only Patroni comes from Debian sid.
+  mkdir -p "$directory/state/lists/partial" "$directory/cache/archives/partial"
   {
     [[ ! -e /etc/apt/sources.list ]] || cat /etc/apt/sources.list
     printf '\ndeb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian sid main\n'
-  } >"$folder/sources.list"
-  printf 'Package: *\nPin: release n=sid\nPin-Priority: 1\n' >"$folder/preferences"
-  cat >"$folder/apt.conf" <<CONF
-Dir::Etc::sourcelist "$folder/sources.list";
-Dir::Etc::preferences "$folder/preferences";
-Dir::State "$folder/state";
+  } >"$directory/sources.list"
+  printf 'Package: *\nPin: release n=sid\nPin-Priority: 1\n' >"$directory/preferences"
+  cat >"$directory/apt.conf" <<CONF
+Dir::Etc::sourcelist "$directory/sources.list";
+Dir::Etc::preferences "$directory/preferences";
+Dir::State "$directory/state";
 Dir::State::status "/var/lib/dpkg/status";
-Dir::Cache "$folder/cache";
+Dir::Cache "$directory/cache";
 Debug::NoLocking "1";
 APT::Sandbox::User "root";
 Acquire::Languages "none";
 Acquire::IndexTargets::deb::DEP-11::DefaultEnabled "false";
 CONF
-  export APT_CONFIG=$folder/apt.conf
-  cd -- "$folder/cache/archives"
+  export APT_CONFIG=$directory/apt.conf
+  cd -- "$directory/cache/archives"
   apt-get --quiet update &&
     apt-get --quiet --yes --no-install-recommends --download-only install \
       python3-{urllib3,psycopg2,yaml,click,prettytable,psutil,dateutil,etcd,cdiff} &&
@@ -41,22 +45,23 @@ CONF
     cp ./*.deb "$packages"
 }
 
-command -v apt-get >/dev/null || fail 'this system does not install packages by apt-get.'
-[[ -x /usr/bin/python3 ]] || fail 'there is no /usr/bin/python3.'
-compgen -G "$packages/patroni_*.deb" >/dev/null || download >&2 || fail "Debian's package cannot be had here."
+command -v apt-get >/dev/null || fail 'apt-get is not available on this system.'
+[[ -x /usr/bin/python3 ]] || fail '/usr/bin/python3 does not exist.'
+compgen -G "$packages/patroni_*.deb" >/dev/null || download >&2 || fail 'the Debian package could not be downloaded.'
 
-mkdir -p "$folder/root"
+mkdir -p "$directory/root"
 for package in "$packages"/*.deb; do
-  dpkg-deb --extract "$package" "$folder/root"
+  dpkg-deb --extract "$package" "$directory/root"
 done
-/usr/bin/python3 -m compileall -q "$modules" # as an installation does: or every start would compile
+# Compile the modules as an installation would. Otherwise every start of Patroni would compile them.
+/usr/bin/python3 -m compileall -q "$modules"
 
 for program in patroni patronictl; do
-  script=$folder/root/usr/bin/$program
-  printf '#!/bin/sh\nPYTHONPATH=%s exec /usr/bin/python3 %s "$@"\n' "${modules@Q}" "${script@Q}" >"$folder/$program"
-  chmod 755 "$folder/$program"
+  script=$directory/root/usr/bin/$program
+  printf '#!/bin/sh\nPYTHONPATH=%s exec /usr/bin/python3 %s "$@"\n' "${modules@Q}" "${script@Q}" >"$directory/$program"
+  chmod 755 "$directory/$program"
 done
-"$folder/patroni" --version >&2 || {
-  rm -rf "$packages" # the next time they are chosen anew
-  fail "Debian's package does not run with this system's Python."
+"$directory/patroni" --version >&2 || {
+  rm -rf "$packages" # the next run downloads the packages again
+  fail "the Debian package does not run with this system's Python."
 }

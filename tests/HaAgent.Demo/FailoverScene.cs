@@ -4,17 +4,21 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.Demo;
 
-/// <summary>The host of the primary is lost under a writing client. Tells what happened when, and counts the rows.</summary>
+/// <summary>
+/// Kills the primary's host while a client is writing, prints the steps of the failover with their times, and checks
+/// that no acknowledged row was lost.
+/// </summary>
 internal sealed class FailoverScene(TestCluster cluster)
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private readonly List<(TimeSpan At, string What)> _timeline = [];
+    private readonly List<(TimeSpan At, string Description)> _timeline = [];
     private readonly Lock _gate = new();
     private long _zero;
 
-    /// <returns>Whether everything held: a new primary, no acknowledged row lost, the old primary back as a replica.</returns>
+    /// <summary>Runs the failover.</summary>
+    /// <returns>True if every node has all acknowledged rows and only the new primary accepts writes.</returns>
     public async Task<bool> PlayAsync(CancellationToken stop)
     {
         await cluster.RequireOneReplicaAsync();
@@ -26,19 +30,23 @@ internal sealed class FailoverScene(TestCluster cluster)
         }
 
         Console.WriteLine(
-            $"A client writes through HAProxy. Killing {old.Name}: its agent and its whole PostgreSQL, with SIGKILL.\n"
+            $"A client is writing through HAProxy. Killing the agent and PostgreSQL on the primary, node {old.Name}, with SIGKILL.\n"
         );
         var leader = await LoseAsync(old, writer, stop);
         old.Start();
-        Note($"the agent of {old.Name} is started again");
+        Note($"the agent on node {old.Name} is restarted");
         await cluster.WaitUntilStreamingAsync(old, Patience).WaitAsync(stop);
-        Note($"{old.Name} streams from {leader.Name}");
+        Note($"node {old.Name} streams from node {leader.Name} as a replica");
         await writer.StopAsync();
 
         PrintTimeline(writer);
         var held = await CountRowsAsync(writer, leader);
         await Showcase.ListAsync(cluster);
-        Console.WriteLine(held ? "\nAll of it held." : "\nIt did not hold.");
+        Console.WriteLine(
+            held
+                ? "\nFailover succeeded: no acknowledged row was lost, and only the new primary accepts writes."
+                : "\nFailover failed: acknowledged rows were lost, or the new primary is not the only writable node."
+        );
         return held;
     }
 
@@ -46,17 +54,17 @@ internal sealed class FailoverScene(TestCluster cluster)
     {
         _zero = Clock.GetTimestamp();
         await old.LoseHostAsync();
-        Note($"{old.Name} is gone without a word");
-        var released = WhenAsync("the leader key has expired", async () =>
+        Note($"node {old.Name} is killed");
+        var released = WhenAsync("the leader lock has expired", async () =>
             await cluster.ReadStoreAsync("leader") is not { } key || key.Value != old.Name
         );
-        var taken = WhenAsync("another node holds the leader key", async () =>
+        var taken = WhenAsync("another node has acquired the leader lock", async () =>
             await cluster.ReadStoreAsync("leader") is { } key && key.Value != old.Name
         );
         var leader = await cluster.WaitForLeaderAsync(Patience, otherThan: old, stop);
-        Note($"{leader.Name} accepts writes");
+        Note($"node {leader.Name} is promoted and accepts writes");
         await Task.WhenAll(released, taken);
-        await WhenAsync($"HAProxy sends writers to {leader.Name}", async () =>
+        await WhenAsync($"HAProxy routes writes to node {leader.Name}", async () =>
             (await cluster.HaProxy!.UpServersAsync(write: true)).SequenceEqual([leader.Name])
         );
         await writer.NextAcknowledgementAsync(Patience).WaitAsync(stop);
@@ -80,8 +88,10 @@ internal sealed class FailoverScene(TestCluster cluster)
     private void PrintTimeline(WriterClient writer)
     {
         var gap = writer.LongestInterruption();
-        _timeline.Add((Clock.GetElapsedTime(_zero, gap.Start), "the last row before the interruption is acknowledged"));
-        _timeline.Add((Clock.GetElapsedTime(_zero, gap.Start) + gap.Length, "the client's next row is acknowledged"));
+        _timeline.Add((Clock.GetElapsedTime(_zero, gap.Start), "the client's last commit before the interruption"));
+        _timeline.Add(
+            (Clock.GetElapsedTime(_zero, gap.Start) + gap.Length, "the client's first commit after the interruption")
+        );
         foreach (var (at, what) in _timeline.OrderBy(e => e.At))
         {
             Console.WriteLine(
@@ -97,7 +107,7 @@ internal sealed class FailoverScene(TestCluster cluster)
         );
     }
 
-    /// <summary>Every acknowledged row must be on every node.</summary>
+    /// <summary>Returns whether every node has all acknowledged rows and only the leader is writable.</summary>
     private async Task<bool> CountRowsAsync(WriterClient writer, AgentProcess leader)
     {
         await TestCluster.WaitUntilCaughtUpAsync(leader, cluster.Nodes.Where(n => n != leader), Patience);

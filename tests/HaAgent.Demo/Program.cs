@@ -2,7 +2,8 @@ using HaAgent.Demo;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
-// A cluster of three on one machine, to look at or to watch failing over. Exit code 0: everything shown did hold.
+// Runs a three-node cluster on this machine, either to explore it or to demonstrate a failover. The exit code is 1 if
+// the failover loses rows or times out.
 if (args is not ([] or ["--failover"]))
 {
     Console.Error.WriteLine("Usage: demo [--failover]");
@@ -15,7 +16,7 @@ return await Interactive.RunAsync(async stop =>
     var began = TimeProvider.System.GetTimestamp();
     await using var cluster = await TestCluster.StartAsync(Showcase.Options, stop);
     Console.WriteLine(
-        $"Three empty directories became a cluster in {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.\n"
+        $"The cluster was bootstrapped in {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.\n"
     );
     await Showcase.DescribeAsync(cluster);
     if (args is ["--failover"])
@@ -23,7 +24,7 @@ return await Interactive.RunAsync(async stop =>
         return await new FailoverScene(cluster).PlayAsync(stop) ? 0 : 1;
     }
 
-    Console.WriteLine("Ctrl-C ends it and leaves nothing running.");
+    Console.WriteLine("Press Ctrl-C to stop the cluster and all of its processes.");
     await Task.Delay(Timeout.Infinite, stop).ContinueWith(_ => { }, TaskScheduler.Default);
     return 0;
 });

@@ -2,12 +2,12 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.Demo;
 
-/// <summary>The cluster of the demonstration, and how to look at it.</summary>
+/// <summary>Defines the demo cluster and prints how to use it.</summary>
 internal static class Showcase
 {
     private const string Password = "demo";
 
-    /// <summary>Patroni's default times. The well-known ports where they are free.</summary>
+    /// <summary>Patroni's default timing settings, and the well-known ports if they are free.</summary>
     public static ClusterOptions Options { get; } =
         new()
         {
@@ -33,18 +33,18 @@ internal static class Showcase
         Console.WriteLine(
             $"""
 
-            Write:      PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.WritePort} -U postgres
-            Read:       PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.ReadPort} -U postgres
+            Primary:    PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.WritePort} -U postgres
+            Replicas:   PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.ReadPort} -U postgres
             HAProxy:    {haproxy.StatsUrl}
             Status:     curl -s http://127.0.0.1:{cluster.Nodes[0].Configuration.RestPort}/cluster
-            Operate:    {Quoted(AgentBinaries.Ctl)} -c {Quoted(cluster.Nodes[0].ConfigurationFile)} list
+            CLI:        {Quoted(AgentBinaries.Ctl)} -c {Quoted(cluster.Nodes[0].ConfigurationFile)} list
             Logs:       {string.Join(' ', cluster.Nodes.Select(n => Quoted(n.LogFile)))}
 
             """
         );
     }
 
-    /// <summary>What <c>haagentctl list</c> prints.</summary>
+    /// <summary>Prints the output of <c>haagentctl list</c>.</summary>
     public static async Task ListAsync(TestCluster cluster)
     {
         var list = await cluster.Ctl.RunAsync(["list"]);

@@ -6,7 +6,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>What an operator gets wrong is said once, with the setting, its value and the remedy; and nothing is touched.</summary>
+/// <summary>
+/// An agent with an invalid configuration prints one error, with the setting, its value and the fix, and changes
+/// nothing on disk or in the DCS.
+/// </summary>
 public class A_bad_configuration : ClusterTest
 {
     [Fact]
@@ -126,7 +129,7 @@ public class A_bad_configuration : ClusterTest
             StringComparison.Ordinal
         );
 
-        // In this agent's memory alone: what the operator has written stays as it was written.
+        // The agent adjusts the values only in memory. The DCS keeps what the operator wrote.
         var stored = JsonNode.Parse((await Cluster.ReadStoreAsync("config"))!.Value)!;
         Assert.Equal((20, 10, 10), ((int)stored["ttl"]!, (int)stored["loop_wait"]!, (int)stored["retry_timeout"]!));
         await AssertWritableAsync(Node.Name);
@@ -167,7 +170,9 @@ public class A_bad_configuration : ClusterTest
         Assert.Equal(run.Before, await StateAsync());
     }
 
-    /// <summary>Every file of the node with size, time and mode, and how often the store was written to: what must be the same afterwards.</summary>
+    /// <summary>
+    /// Describes the size, modification time and mode of every file of the node, and the revision of etcd.
+    /// </summary>
     private async Task<string> StateAsync()
     {
         var files = Directory
@@ -177,6 +182,6 @@ public class A_bad_configuration : ClusterTest
             .Select(file =>
                 $"{file.FullName} {(file.Exists ? file.Length : 0)} {file.LastWriteTimeUtc:O} {file.UnixFileMode}"
             );
-        return string.Join('\n', files.Prepend($"store: revision {await Cluster.Store.RevisionAsync()}"));
+        return string.Join('\n', files.Prepend($"etcd revision {await Cluster.Store.RevisionAsync()}"));
     }
 }

@@ -12,7 +12,7 @@ public class A_crash_of_PostgreSQL : ClusterTest
     [Quick]
     public async Task On_the_primary_is_seen_at_once_and_costs_no_acknowledged_row()
     {
-        // The longest cycle there is: whoever waits for the next tick would be caught.
+        // With a long loop_wait, an agent that noticed the crash only in its next cycle would fail this test.
         var leader = await StartAsync(
             new ClusterOptions
             {
@@ -28,25 +28,25 @@ public class A_crash_of_PostgreSQL : ClusterTest
         var killed = Clock.GetTimestamp();
         leader.KillPostgres();
         await Eventually.HoldsAsync(
-            "the agent has started another postmaster, or yielded to another node",
+            "the agent has restarted PostgreSQL or released the leader lock",
             Patience,
             async () =>
                 leader.PostmasterPid() is { } pid && pid != old
                 || (await Cluster.ReadStoreAsync("leader"))?.Value != leader.Name
         );
         var acted = Clock.GetElapsedTime(killed);
-        Measured.Note("PostgreSQL killed until the agent has acted", acted, "seen in under 0.2 s");
+        Measured.Note("time from a PostgreSQL crash to the agent's reaction", acted, "detection within 0.2 s");
         Assert.True(
             acted < TimeSpan.FromSeconds(5),
-            $"the agent acted {acted} after the crash: like one that waits for its next cycle"
+            $"The agent reacted {acted} after the crash, as if it had waited for its next cycle."
         );
 
         await Cluster.WaitForLeaderAsync(Patience);
         await writer.NextAcknowledgementAsync(Soon);
         Measured.Note(
-            "PostgreSQL killed until the next row",
+            "write interruption after a PostgreSQL crash",
             writer.LongestInterruption().Length,
-            "1 s and redo is the goal"
+            "goal 1 s plus crash recovery"
         );
         await Cluster.WaitForReplicasAsync(2, Patience);
         Assert.Single(await Cluster.WritableAsync());

@@ -59,7 +59,7 @@ public class A_data_directory_of_another_cluster : ClusterTest
         return result.OrThrow().Out;
     }
 
-    /// <summary>Every file of the data directory, and what could tell that it was written.</summary>
+    /// <summary>Lists the size and modification time of every file in the data directory.</summary>
     private static List<(string Path, long Length, DateTime Written)> FilesOf(AgentProcess node) =>
         [
             .. new DirectoryInfo(node.DataDirectory)
@@ -68,7 +68,10 @@ public class A_data_directory_of_another_cluster : ClusterTest
                 .Order(),
         ];
 
-    /// <summary>Names and revisions of all the cluster's keys but the position and the members', which the others keep writing.</summary>
+    /// <summary>
+    /// Returns the names and revisions of the cluster's keys, except for <c>/status</c> and the member keys, which the
+    /// other members keep updating.
+    /// </summary>
     private async Task<List<(string Key, long Revision)>> KeysThatNobodyRefreshesAsync() =>
         [
             .. (await Cluster.Store.ReadAllAsync($"/service/{Cluster.Scope}/"))

@@ -13,7 +13,9 @@ public class A_diverged_primary : ClusterTest
     public async Task Is_rewound_and_follows_and_its_private_rows_are_gone() =>
         await IsRewoundAsync(new ClusterOptions { LoopWaitSeconds = 1 });
 
-    /// <summary>As many configurations have it: pg_rewind could not copy from a leader with its socket there.</summary>
+    /// <summary>
+    /// Many configurations keep the Unix socket in the data directory, and pg_rewind cannot copy a socket file.
+    /// </summary>
     [Fact]
     public async Task Is_rewound_with_sockets_in_the_data_directory_and_copied_anew_when_asked()
     {
@@ -35,7 +37,7 @@ public class A_diverged_primary : ClusterTest
         var mark = Path.Combine(old.DataDirectory, "left behind");
         await File.WriteAllTextAsync(mark, "", TestContext.Current.CancellationToken);
         Assert.Equal(200, (await old.Rest.PostAsync("/reinitialize", [])).Code);
-        await Eventually.HoldsAsync("the old copy is gone", Patience, () => !File.Exists(mark));
+        await Eventually.HoldsAsync("the old data directory is removed", Patience, () => !File.Exists(mark));
         await Cluster.WaitUntilStreamingAsync(old, Patience);
     }
 
@@ -49,7 +51,7 @@ public class A_diverged_primary : ClusterTest
         var successor = await Cluster.WaitForLeaderAsync(Patience, otherThan: old);
         await writer.NextAcknowledgementAsync(Soon);
 
-        // Somebody repairs the lost host by hand and writes where nobody follows any more: history has two ends now.
+        // An operator starts the failed node manually and writes to it, so its timeline diverges from the new leader's.
         await WriteInSingleUserModeAsync(old, $"INSERT INTO {WriterClient.Table} VALUES (-1)");
         var directoryMadeAt = File.GetCreationTimeUtc(Path.Combine(old.DataDirectory, "PG_VERSION"));
         old.Start();
@@ -65,12 +67,12 @@ public class A_diverged_primary : ClusterTest
 
     private static async Task WriteInSingleUserModeAsync(AgentProcess node, string sql)
     {
-        // A killed postmaster that nobody has collected yet still has its number, and its lock file counts.
+        // A killed postmaster keeps its PID until it is reaped, and until then its lock file blocks a new start.
         var killed = int.Parse(
             File.ReadLines(Path.Combine(node.DataDirectory, "postmaster.pid")).First(),
             CultureInfo.InvariantCulture
         );
-        await Eventually.HoldsAsync("the killed postmaster is collected", Patience, () =>
+        await Eventually.HoldsAsync("the killed postmaster is reaped", Patience, () =>
             LinuxProcesses.Read(killed) is null
         );
         var result = await Command.RunAsync(

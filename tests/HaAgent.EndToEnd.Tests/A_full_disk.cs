@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Everything of a node is on that disk: data, WAL, what the agent keeps, its log.</summary>
+/// <summary>Each node keeps all of its files on one small volume: data, WAL, the agent's state and its log.</summary>
 public class A_full_disk : ClusterTest
 {
     [Fact]
@@ -20,10 +20,10 @@ public class A_full_disk : ClusterTest
         Cluster.VolumeOf(replica).Fill();
         for (var file = 0; file < 4; file++)
         {
-            await EndWalFileAsync(leader);
+            await WalSegments.SwitchAsync(leader);
         }
 
-        // The service manager would do so, had the agent ended over it.
+        // The agent must also be able to start on a full disk, because systemd would restart it after a crash.
         await replica.KillAgentAsync();
         replica.Start();
         await writer.NextAcknowledgementAsync(Soon);
@@ -36,7 +36,7 @@ public class A_full_disk : ClusterTest
         {
             while (true)
             {
-                await EndWalFileAsync(leader);
+                await WalSegments.SwitchAsync(leader);
             }
         });
         await Cluster.WaitForLeaderAsync(Patience, otherThan: leader);
@@ -62,14 +62,14 @@ public class A_full_disk : ClusterTest
                 },
             }
         );
-        await Eventually.HoldsAsync("the slot is there", Soon, async () =>
+        await Eventually.HoldsAsync("the slot exists", Soon, async () =>
             await leader.QueryAsync("SELECT count(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'forgotten'")
             == "1"
         );
 
-        for (var file = 0; file < 14; file++) // of 16 MiB each: more than half of the room
+        for (var file = 0; file < 14; file++) // 16 MiB each, more than half of the volume
         {
-            await EndWalFileAsync(leader);
+            await WalSegments.SwitchAsync(leader);
         }
 
         await Eventually.HoldsAsync("the log names the slot", Soon, () =>
@@ -79,15 +79,8 @@ public class A_full_disk : ClusterTest
         await AssertWritableAsync(leader.Name);
 
         await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");
-        await Eventually.HoldsAsync("the trouble is over", Soon, async () =>
+        await Eventually.HoldsAsync("the warning is cleared", Soon, async () =>
             await MetricAsync(leader, "haagent_in_trouble") == "0"
         );
-    }
-
-    /// <summary>The next file needs room, when there is none left of before to be used again.</summary>
-    internal static async Task EndWalFileAsync(AgentProcess leader)
-    {
-        await leader.QueryAsync("SELECT pg_logical_emit_message(true, '', '')"); // or there may be nothing to end the file after
-        await leader.QueryAsync("SELECT pg_switch_wal()");
     }
 }

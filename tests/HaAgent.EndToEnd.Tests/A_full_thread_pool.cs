@@ -4,7 +4,7 @@ namespace HaAgent.EndToEnd.Tests;
 
 public class A_full_thread_pool : ClusterTest
 {
-    /// <summary>As many as the agent asks for at its start.</summary>
+    /// <summary>The minimum size of the thread pool that the agent configures at startup.</summary>
     private const int Threads = 512;
 
     [Fact]

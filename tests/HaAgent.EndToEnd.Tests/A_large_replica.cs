@@ -5,11 +5,14 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>How long a replica of 5 GB takes, and what a client of the primary notices. <c>./build.sh soak copies</c>.</summary>
+/// <summary>
+/// Measures how long it takes to create a 5 GB replica, and how that affects commits on the primary. Run it with
+/// <c>./build.sh soak copies</c>.
+/// </summary>
 [Collection(nameof(Undisturbed))]
 public class A_large_replica : ClusterTest
 {
-    private const string Rows = "2500000"; // four fill a page
+    private const string Rows = "2500000"; // four rows fill a page
 
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(20);
     private static readonly TimeProvider Clock = TimeProvider.System;
@@ -31,7 +34,7 @@ public class A_large_replica : ClusterTest
             leader,
             $"CREATE TABLE large AS SELECT repeat(md5(n::text), 62) FROM generate_series(1, {Rows}) n"
         );
-        await SqlAsync(leader, "VACUUM FREEZE large"); // or autovacuum would do it during a measurement
+        await SqlAsync(leader, "VACUUM FREEZE large"); // keeps autovacuum from running during a measurement
         await ShellAsync($"{PgBackRest(leader, repository)} backup --type=full --start-fast --archive-timeout=600");
         Measured.Note(
             "size of the database",
@@ -39,7 +42,7 @@ public class A_large_replica : ClusterTest
             "none"
         );
 
-        await MeasureAsync("no copy", leader, () => Eventually.ReachedAsync(Clock.GetTimestamp(), Soon));
+        await MeasureAsync("no replica creation", leader, () => Eventually.ReachedAsync(Clock.GetTimestamp(), Soon));
         foreach (var (method, replica) in new[] { ("base backup", copied), ("pgBackRest", restored) })
         {
             await MeasureAsync(method, leader, () =>
@@ -68,8 +71,8 @@ public class A_large_replica : ClusterTest
             .ToList();
         Measured.Note(
             what,
-            $"{took.TotalSeconds:0.0} s; a commit: p50 {commits[commits.Count / 2]:0.0} ms, p99 {commits[commits.Count * 99 / 100]:0.0} ms; "
-                + $"longest pause {writer.LongestInterruption().Length.TotalSeconds:0.00} s",
+            $"{took.TotalSeconds:0.0} s; commit time p50 {commits[commits.Count / 2]:0.0} ms, p99 {commits[commits.Count * 99 / 100]:0.0} ms; "
+                + $"longest interruption {writer.LongestInterruption().Length.TotalSeconds:0.00} s",
             "none"
         );
         Assert.Equal(1, (int?)(await leader.Rest.StatusAsync())?["timeline"]);
@@ -131,7 +134,7 @@ public class A_large_replica : ClusterTest
         return $"pgbackrest --config={ShellText.Quote(file)} --stanza=large";
     }
 
-    /// <summary>For statements that take longer than a test's connection waits.</summary>
+    /// <summary>Runs a statement that takes longer than the command timeout of the test connections.</summary>
     private static Task<string> SqlAsync(AgentProcess node, string sql) =>
         ShellAsync(
             $"{ShellText.Quote(node.Configuration.BinFolder)}/psql -XAt "

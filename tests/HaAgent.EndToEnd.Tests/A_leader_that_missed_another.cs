@@ -5,12 +5,12 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests;
 
 /// <summary>
-/// A stops, B leads and dies, and A comes back and leads without ever having heard of B's timeline. PostgreSQL would use its number again, and B
-/// would be taken for a replica that is merely behind.
+/// Node A stops, node B is promoted and then fails, and A becomes the leader again without having seen B's timeline. If
+/// PostgreSQL reused that timeline number, B would look like a replica that is merely behind.
 /// </summary>
 public class A_leader_that_missed_another : ClusterTest
 {
-    /// <summary>More rounds, each at other moments, for the figure in docs/safety.md.</summary>
+    /// <summary>The number of rounds. The measurement in docs/safety.md uses more than one.</summary>
     private static readonly int Rounds = int.Parse(
         Environment.GetEnvironmentVariable("HAAGENT_TEST_ROUNDS") ?? "1",
         CultureInfo.InvariantCulture
@@ -35,34 +35,32 @@ public class A_leader_that_missed_another : ClusterTest
             await Cluster.WaitForLeaderAsync(a, Patience);
             Assert.True(
                 await TimelineAsync(a) > abandoned,
-                $"round {round}: {a.Name} leads on the timeline that {b.Name} had begun"
+                $"Round {round}: {a.Name} has reused the timeline of {b.Name}."
             );
             await SomeWritesAsync(writer);
 
             b.Start();
-            await Eventually.HoldsAsync(
-                $"round {round}: {b.Name} streams, and was never called healthy with a row of its own",
-                Patience,
-                async () =>
-                {
-                    var isCalledHealthy = await b.Rest.CheckAsync("/replica") == 200;
-                    if (isCalledHealthy)
-                    {
-                        Assert.Equal(
-                            "0",
-                            await b.QueryAsync($"SELECT count(*) FROM {WriterClient.Table} WHERE id < 0")
-                        );
-                    }
-
-                    return isCalledHealthy && (await Cluster.StreamingAsync()).Contains(b.Name);
-                }
+            await Eventually.HoldsAsync($"{b.Name} streams in round {round}", Patience, () =>
+                IsStreamingWithoutDivergedRowsAsync(b)
             );
         }
 
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>So many that the next event comes at another moment each time.</summary>
+    /// <summary>Fails the test if the node passes its health check while it still has diverged rows.</summary>
+    private async Task<bool> IsStreamingWithoutDivergedRowsAsync(AgentProcess node)
+    {
+        if (await node.Rest.CheckAsync("/replica") != 200)
+        {
+            return false;
+        }
+
+        Assert.Equal("0", await node.QueryAsync($"SELECT count(*) FROM {WriterClient.Table} WHERE id < 0"));
+        return (await Cluster.StreamingAsync()).Contains(node.Name);
+    }
+
+    /// <summary>Varies the timing of the next step from round to round.</summary>
     private static async Task SomeWritesAsync(WriterClient writer)
     {
         for (var i = Random.Shared.Next(1, 200); i > 0; i--)

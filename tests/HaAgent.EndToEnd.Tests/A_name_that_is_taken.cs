@@ -3,7 +3,7 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Somebody has copied a configuration file, or a whole machine, and forgotten to change <c>name</c>.</summary>
+/// <summary>An operator has copied a configuration file or a whole machine without changing <c>name</c>.</summary>
 public class A_name_that_is_taken : ClusterTest
 {
     [Fact]
@@ -25,7 +25,9 @@ public class A_name_that_is_taken : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>The worst form: its server runs already, so the agent has to look after it at once.</summary>
+    /// <summary>
+    /// This is the most dangerous case: PostgreSQL is already running, so the agent must manage it at once.
+    /// </summary>
     [Fact]
     public async Task Does_not_make_a_replica_that_runs_into_a_second_leader()
     {
@@ -37,14 +39,17 @@ public class A_name_that_is_taken : ClusterTest
 
         Assert.Equal(1, await other.Agent.WaitForExitAsync(Patience));
         Assert.Contains("already a node named", other.LastLog(), StringComparison.Ordinal);
-        await Cluster.WaitForCyclesAsync(3, Patience); // in which a second leader would have shown itself
+        await Cluster.WaitForCyclesAsync(3, Patience); // a second leader would appear in this time
         Assert.Equal(200, await leader.Rest.CheckAsync("/primary"));
         Assert.NotEqual(200, await other.Rest.CheckAsync("/primary"));
         Assert.Equal("t", await other.QueryAsync("SELECT pg_is_in_recovery()"));
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>The agent's own API answers by the time etcd tells the address of who has this name: that is no namesake.</summary>
+    /// <summary>
+    /// The agent's own REST API is already up when etcd returns the member key. The agent must not mistake itself for
+    /// another member with the same name.
+    /// </summary>
     [Fact]
     public async Task Is_not_that_of_an_agent_that_is_restarted_while_etcd_is_slow()
     {
@@ -53,7 +58,7 @@ public class A_name_that_is_taken : ClusterTest
         await leader.KillAgentAsync();
         await StartWithoutStoreAsync(leader);
 
-        await Eventually.HoldsAsync("it leads again", Patience, async () =>
+        await Eventually.HoldsAsync("the node is the leader again", Patience, async () =>
             await leader.Rest.CheckAsync("/primary") == 200
         );
         Assert.Equal(key.Value, (await Cluster.LeaderKeyAsync()).Value);
@@ -77,7 +82,7 @@ public class A_name_that_is_taken : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>Its loop and its API begin before etcd has answered.</summary>
+    /// <summary>Starts the agent so that its HA loop and REST API are running before etcd responds.</summary>
     private async Task StartWithoutStoreAsync(AgentProcess node)
     {
         foreach (var member in Cluster.Store.Members)
@@ -86,7 +91,7 @@ public class A_name_that_is_taken : ClusterTest
         }
 
         node.Start();
-        await Eventually.HoldsAsync("its API answers", Soon, async () =>
+        await Eventually.HoldsAsync("the REST API responds", Soon, async () =>
             (await node.Rest.GetAsync("/liveness")).Code == 200
         );
         foreach (var member in Cluster.Store.Members)

@@ -22,7 +22,7 @@ public class A_new_copy : ClusterTest
         await File.WriteAllTextAsync(mark, "", TestContext.Current.CancellationToken);
         var answer = await replica.Rest.PostAsync("/reinitialize", []);
         Assert.Equal((200, "reinitialize started"), (answer.Code, answer.Body));
-        await Eventually.HoldsAsync("the old copy is gone", Patience, () => !File.Exists(mark));
+        await Eventually.HoldsAsync("the old data directory is removed", Patience, () => !File.Exists(mark));
         await Cluster.WaitUntilStreamingAsync(replica, Patience);
         await AssertWritableAsync(leader.Name);
         await AssertNothingLostAsync(writer, Cluster.Nodes);
@@ -38,7 +38,7 @@ public class A_new_copy : ClusterTest
         Assert.Equal(0, await replica.StopAsync(Patience));
         File.Delete(Path.Combine(replica.DataDirectory, "global", "pg_control"));
         replica.Start();
-        await Eventually.HoldsAsync("it says what is wrong and leaves it alone", Patience, async () =>
+        await Eventually.HoldsAsync("the agent reports the invalid data directory", Patience, async () =>
             await replica.ReasonAsync() is { } reason
             && reason.Contains("consider doing reinitialize", StringComparison.Ordinal)
         );
@@ -72,7 +72,7 @@ public class A_new_copy : ClusterTest
         await AssertWritableAsync(leader.Name);
 
         Task<LinuxProcess> CopyAsync(int otherThan) =>
-            Eventually.YieldsAsync("a new copy is being made", Patience, async () =>
+            Eventually.YieldsAsync("a new pg_basebackup is running", Patience, async () =>
                 (string?)(await replica.Rest.StatusAsync())?["state"] != "creating replica"
                     ? null
                     : replica.ToolProcesses("pg_basebackup").FirstOrDefault(process => process.Pid != otherThan)

@@ -7,7 +7,7 @@ public class A_primary_that_does_not_start_again : ClusterTest
 {
     private const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary>PostgreSQL refuses to start from a directory that everybody may write to.</summary>
+    /// <summary>PostgreSQL refuses to start if its data directory has this mode.</summary>
     private const UnixFileMode Everybody = (UnixFileMode)0b111_111_111;
 
     [Fact]
@@ -33,7 +33,9 @@ public class A_primary_that_does_not_start_again : ClusterTest
 
         File.SetUnixFileMode(second.DataDirectory, Everybody);
         await using var stuck = await second.ConnectAsync();
-        LinuxProcesses.Send(stuck.ProcessID, Signal.Stop); // its stop hangs, is ended at once, and it is to go on as primary
+
+        // The suspended backend blocks the shutdown. The agent aborts the switchover and tries to restart the primary.
+        LinuxProcesses.Send(stuck.ProcessID, Signal.Stop);
         var answer = second.Rest.PostAsync("/switchover", new() { ["leader"] = second.Name });
         await Cluster.WaitForLeaderAsync(Patience, otherThan: second);
         await answer;

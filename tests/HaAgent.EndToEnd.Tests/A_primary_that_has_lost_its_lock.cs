@@ -3,7 +3,10 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>With <c>primary_race_backoff</c>. A HaAgent primary has ended by then, one of Patroni has not: so here nobody is left to end it.</summary>
+/// <summary>
+/// Tests <c>primary_race_backoff</c>. A Patroni primary may still be running after its lock has expired. To simulate
+/// that, the test kills both the agent and the lease guard, so that nothing fences PostgreSQL.
+/// </summary>
 public class A_primary_that_has_lost_its_lock : ClusterTest
 {
     [Fact]
@@ -15,16 +18,16 @@ public class A_primary_that_has_lost_its_lock : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         await old.KillAgentAndGuardAsync();
 
-        await Eventually.HoldsAsync("its lock has expired", Patience, async () =>
+        await Eventually.HoldsAsync("the leader lock has expired", Patience, async () =>
             await Cluster.ReadStoreAsync("leader") is null
         );
-        await Eventually.HoldsAsync("a replica says why it waits", Soon, async () =>
+        await Eventually.HoldsAsync("a replica reports why it waits", Soon, async () =>
             (await Cluster.Nodes.First(node => node != old).ReasonAsync())?.Contains(
                 "wal position moved",
                 StringComparison.Ordinal
             ) == true
         );
-        await Eventually.KeepsHoldingAsync("nobody takes the lock", TimeSpan.FromSeconds(10), async () =>
+        await Eventually.KeepsHoldingAsync("no member acquires the leader lock", TimeSpan.FromSeconds(10), async () =>
             await Cluster.ReadStoreAsync("leader") is null
         );
         await writer.NextAcknowledgementAsync(Soon);

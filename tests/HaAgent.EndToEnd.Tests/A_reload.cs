@@ -17,16 +17,16 @@ public class A_reload : ClusterTest
         var before = await node.QueryAsync("SHOW shared_buffers");
 
         Rewrite(node, new JsonObject { ["work_mem"] = "9MB", ["shared_buffers"] = "20MB" });
-        await Eventually.HoldsAsync("work_mem is the file's", Soon, async () =>
+        await Eventually.HoldsAsync("work_mem has the value from the file", Soon, async () =>
             await node.QueryAsync("SHOW work_mem") == "9MB"
         );
-        await Eventually.HoldsAsync("the node says that it waits for a restart", Soon, async () =>
+        await Eventually.HoldsAsync("the node reports a pending restart", Soon, async () =>
             (bool?)(await node.Rest.StatusAsync())?["pending_restart"] == true
         );
 
-        var reason = (await node.Rest.StatusAsync())!["pending_restart_reason"]!.ToJsonString(); // it has just answered
+        var reason = (await node.Rest.StatusAsync())!["pending_restart_reason"]!.ToJsonString();
         Assert.Equal($$$"""{"shared_buffers":{"old_value":"{{{before}}}","new_value":"20MB"}}""", reason);
-        await Eventually.HoldsAsync("the operator's list says so too", Soon, async () =>
+        await Eventually.HoldsAsync("haagentctl list shows the pending restart", Soon, async () =>
             (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(
                 $"shared_buffers: {before}->20MB",
                 StringComparison.Ordinal
@@ -34,9 +34,9 @@ public class A_reload : ClusterTest
         );
         Assert.Equal(before, await node.QueryAsync("SHOW shared_buffers"));
 
-        // Taken back, it waits for nothing any more.
+        // Reverting the change clears the pending restart.
         Rewrite(node, new JsonObject { ["work_mem"] = "9MB" });
-        await Eventually.HoldsAsync("no restart is waited for", Soon, async () =>
+        await Eventually.HoldsAsync("no restart is pending", Soon, async () =>
             await node.Rest.StatusAsync() is { } status && status["pending_restart"] is null
         );
 

@@ -30,18 +30,19 @@ public class A_replica_in_trouble : ClusterTest
         await replica.StopAsync(Patience);
         await leader.QueryAsync(
             "CREATE TABLE large WITH (fillfactor = 10) AS SELECT repeat('x', 1000) FROM generate_series(1, 12000)"
-        ); // a page for each row: 94 MB
+        ); // one page per row, 94 MB in total
         for (var file = 0; file < 3; file++)
         {
-            await A_full_disk.EndWalFileAsync(leader);
+            await WalSegments.SwitchAsync(leader);
             await leader.QueryAsync("CHECKPOINT");
         }
 
         replica.Start();
         await ListSaysAsync("no WAL has arrived after");
 
-        // The old copy makes room for the beginning of the new one, and not for all of it.
-        // The lock files stay open here, or the end of the server would make a little room before the old copy is removed.
+        // Removing the old data directory frees enough space to start the base backup, but not to finish it. The test
+        // keeps the lock files open, because otherwise the shutdown of PostgreSQL would free a little space before the
+        // old data directory is removed.
         using var pidFile = File.OpenRead(Path.Combine(replica.DataDirectory, "postmaster.pid"));
         using var socketLock = File.OpenRead(
             Directory.GetFiles(replica.Configuration.RunFolder, ".s.PGSQL.*.lock").Single()
@@ -55,7 +56,7 @@ public class A_replica_in_trouble : ClusterTest
         Assert.Equal("12000", await replica.QueryAsync("SELECT count(*) FROM large"));
 
         async Task ListSaysAsync(string words) =>
-            await Eventually.HoldsAsync($"list says '{words}'", Patience, async () =>
+            await Eventually.HoldsAsync($"the REST API and haagentctl list report '{words}'", Patience, async () =>
                 (await replica.Rest.GetAsync("/patroni")).Body.Contains(words, StringComparison.Ordinal)
                 && (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(words, StringComparison.Ordinal)
             );

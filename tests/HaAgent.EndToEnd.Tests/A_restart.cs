@@ -22,7 +22,11 @@ public class A_restart : ClusterTest
         Assert.NotEqual(postmaster, leader.PostmasterPid());
         Assert.Equal(key, await Cluster.ReadStoreAsync("leader"));
         await writer.NextAcknowledgementAsync(Soon);
-        Measured.Note("restart of the leader, until the next row", writer.LongestInterruption().Length, "no limit");
+        Measured.Note(
+            "write interruption during a restart of the leader",
+            writer.LongestInterruption().Length,
+            "no limit"
+        );
 
         var conditions = await leader.Rest.PostAsync("/restart", new() { ["role"] = "replica" });
         Assert.Equal((503, "restart conditions are not satisfied"), (conditions.Code, conditions.Body));
@@ -59,7 +63,7 @@ public class A_restart : ClusterTest
         var postmaster = leader.PostmasterPid();
         using var left = new RestClient(leader.Configuration.RestPort);
 
-        // A frozen process keeps a fast stop waiting.
+        // A suspended child process blocks a fast shutdown.
         var walWriter = leader
             .PostgresProcesses()
             .First(p => p.Title.Contains("walwriter", StringComparison.Ordinal))
@@ -75,7 +79,7 @@ public class A_restart : ClusterTest
         Assert.Equal(0, (await asked).Code);
 
         Assert.True(LinuxProcesses.Send(walWriter, Signal.Continue));
-        await Eventually.HoldsAsync("it runs again", Soon, async () =>
+        await Eventually.HoldsAsync("PostgreSQL is running again", Soon, async () =>
             leader.PostmasterPid() is { } pid
             && pid != postmaster
             && (string?)(await leader.Rest.StatusAsync())?["state"] == "running"
@@ -96,7 +100,7 @@ public class A_restart : ClusterTest
             Told(await replica.Rest.PostAsync("/restart", tomorrow))
         );
         Assert.NotNull((await replica.Rest.StatusAsync())?["scheduled_restart"]?["schedule"]);
-        await Eventually.HoldsAsync("the members see it", Soon, async () =>
+        await Eventually.HoldsAsync("the leader sees the scheduled restart", Soon, async () =>
             (await leader.Rest.GetAsync("/cluster")).Json["members"]!
                 .AsArray()
                 .Any(m => m!["scheduled_restart"]?["postmaster_start_time"] is not null)
@@ -106,7 +110,7 @@ public class A_restart : ClusterTest
 
         var postmaster = replica.PostmasterPid();
         Assert.Equal(202, (await replica.Rest.PostAsync("/restart", Schedule(TimeSpan.FromSeconds(2)))).Code);
-        await Eventually.HoldsAsync("it was restarted", Soon, () =>
+        await Eventually.HoldsAsync("the replica was restarted", Soon, () =>
             replica.PostmasterPid() is { } pid && pid != postmaster
         );
         await Cluster.WaitUntilStreamingAsync(replica, Patience);

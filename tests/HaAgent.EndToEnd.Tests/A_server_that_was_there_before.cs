@@ -6,7 +6,9 @@ using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A PostgreSQL that somebody runs by hand comes under an agent: by the file that <c>--generate-config</c> writes.</summary>
+/// <summary>
+/// An agent takes over a manually managed PostgreSQL server, using the file that <c>--generate-config</c> writes.
+/// </summary>
 public class A_server_that_was_there_before : ClusterTest
 {
     private const string Password = "it's 100% \\ \"mine\"";
@@ -35,7 +37,8 @@ public class A_server_that_was_there_before : ClusterTest
         Assert.StartsWith("scope: shop\n", text, StringComparison.Ordinal);
         Assert.Contains("        work_mem: 4MB\n", text, StringComparison.Ordinal);
 
-        // What the operator fills in: where etcd is, the replication password, and the addresses that a test host may use.
+        // Fill in what an operator would: the etcd hosts, the replication password, and addresses that are usable in
+        // the test.
         text = text.Replace(
                 "hosts: '#FIXME'",
                 "hosts: " + string.Join(',', Cluster.Store.Endpoints),
@@ -50,7 +53,7 @@ public class A_server_that_was_there_before : ClusterTest
 
         node.Start();
 
-        await Eventually.HoldsAsync("the agent leads", Patience, async () =>
+        await Eventually.HoldsAsync("the node is the leader", Patience, async () =>
             await node.Rest.CheckAsync("/primary") == 200
         );
         Assert.Equal(postmaster, node.PostmasterPid());

@@ -5,10 +5,13 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>PostgreSQL would wait for ever for an <c>archive_command</c>, and a minute for a replica that does not answer.</summary>
+/// <summary>
+/// During a shutdown, PostgreSQL waits indefinitely for <c>archive_command</c>, and one minute for an unresponsive
+/// replica.
+/// </summary>
 public class A_stop_that_is_held_up : ClusterTest
 {
-    /// <summary>Shorter than the minute that PostgreSQL waits; long enough for a busy machine.</summary>
+    /// <summary>Shorter than the minute that PostgreSQL would wait, but long enough for a busy machine.</summary>
     private static readonly TimeSpan Bound = TimeSpan.FromSeconds(40);
 
     [Fact]
@@ -37,7 +40,7 @@ public class A_stop_that_is_held_up : ClusterTest
 
         using (StoppedProcess.ReceiverOf(hung))
         {
-            // More than the connection takes: the walsender cannot even be told that the server stops.
+            // This is more WAL than the socket buffers hold, so the walsender blocks and cannot finish at shutdown.
             await old.QueryAsync(
                 "SELECT count(pg_logical_emit_message(false, '', repeat('x', 1000000))) FROM generate_series(1, 30)"
             );
@@ -51,7 +54,7 @@ public class A_stop_that_is_held_up : ClusterTest
         }
 
         Measured.Note(
-            "with an archiver and a replica that hang, until the next row",
+            "write interruption with a hung archiver and a hung replica",
             writer.LongestInterruption().Length,
             "15 s"
         );

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -5,7 +6,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A server outside of the cluster gets each row of a table, whoever leads.</summary>
+/// <summary>
+/// A logical replication subscriber outside the cluster receives every row, even when the leader changes.
+/// </summary>
 public class A_subscription : ClusterTest
 {
     private const string Slot = "reports";
@@ -28,7 +31,9 @@ public class A_subscription : ClusterTest
     public async Task Misses_nothing_over_a_switchover_and_over_a_crash_of_the_primary()
     {
         var first = await StartAsync(Options);
-        await first.QueryAsync($"CREATE PUBLICATION {Slot} FOR TABLE {WriterClient.Table}"); // a slot that is older would not know of it
+
+        // The publication must be older than the slot, or decoding from the slot would not find it.
+        await first.QueryAsync($"CREATE PUBLICATION {Slot} FOR TABLE {WriterClient.Table}");
         var asked = await first.Rest.PatchConfigAsync(
             new()
             {
@@ -46,7 +51,7 @@ public class A_subscription : ClusterTest
         Assert.True(asked.Code == 200, asked.Body);
         await Eventually.HoldsAsync("the leader has the slot", Patience, async () => await HasSlotAsync(first));
         await using var outside = await TestCluster.StartAsync(
-            new()
+            new ClusterOptions
             {
                 Scope = "outside",
                 Nodes = 1,
@@ -58,7 +63,8 @@ public class A_subscription : ClusterTest
         var subscriber = outside.Nodes[0];
         await subscriber.QueryAsync(
             $"""
-            CREATE SUBSCRIPTION {Slot} CONNECTION '{Anybody()}' PUBLICATION {Slot} WITH (create_slot = false, copy_data = false)
+            CREATE SUBSCRIPTION {Slot} CONNECTION '{Anybody()}' PUBLICATION {Slot}
+            WITH (create_slot = false, copy_data = false)
             """
         );
         await using var writer = Cluster.StartWriter(Pace);
@@ -70,13 +76,12 @@ public class A_subscription : ClusterTest
         await writer.NextAcknowledgementAsync(Patience);
         await WaitForSafeCopiesAsync(second);
 
-        // Before version 17 PostgreSQL sends a subscriber what no replica may have yet. Who has such a row when the primary is lost, skips others later.
+        // Before version 17, PostgreSQL may send a subscriber rows that no replica has yet. If the primary then fails,
+        // the subscriber is ahead of the new leader and skips rows. Suspend the walsender to rule this out.
         var sender = await Eventually.YieldsAsync("the subscriber reads from the new leader", Patience, () =>
             second.QueryAsync($"SELECT active_pid FROM pg_replication_slots WHERE slot_name = '{Slot}'")
         );
-        Assert.True(
-            LinuxProcesses.Send(int.Parse(sender, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop)
-        );
+        Assert.True(LinuxProcesses.Send(int.Parse(sender, CultureInfo.InvariantCulture), Signal.Stop));
         await writer.NextAcknowledgementAsync(Patience);
         await Cluster.LoseHostAndLeaseAsync(second);
         var third = await Cluster.WaitForLeaderAsync(Patience, otherThan: second);
@@ -92,11 +97,13 @@ public class A_subscription : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>Whichever node takes writes.</summary>
+    /// <summary>Builds a libpq connection string that connects to whichever node is the primary.</summary>
     private string Anybody()
     {
         var nodes = Cluster.Nodes.Select(node => node.Configuration).ToList();
-        return $"host={string.Join(',', nodes.Select(node => node.Address))} port={string.Join(',', nodes.Select(node => node.PostgresPort))} "
+        var hosts = string.Join(',', nodes.Select(node => node.Address));
+        var ports = string.Join(',', nodes.Select(node => node.PostgresPort));
+        return $"host={hosts} port={ports} "
             + "target_session_attrs=read-write user=postgres password=secret dbname=postgres connect_timeout=2";
     }
 
@@ -104,7 +111,7 @@ public class A_subscription : ClusterTest
     {
         foreach (var replica in Cluster.Nodes.Where(node => node != leader))
         {
-            await Eventually.HoldsAsync($"{replica.Name} has a copy of the slot that is safe", Patience, async () =>
+            await Eventually.HoldsAsync($"{replica.Name} has a usable copy of the slot", Patience, async () =>
                 await HasSlotAsync(replica)
                 && replica.LastLog(int.MaxValue).LastIndexOf($"Logical slot {Slot} is safe", StringComparison.Ordinal)
                     > replica.LastLog(int.MaxValue).LastIndexOf("Starting PostgreSQL", StringComparison.Ordinal)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -37,10 +38,10 @@ public class A_switchover : ClusterTest
         await Cluster.WaitForLeaderAsync(candidate, Soon);
         await writer.NextAcknowledgementAsync(Soon);
         var interruption = writer.LongestInterruption().Length;
-        Measured.Note("switchover, default settings, until the next row", interruption, "1 s; goal 0.3 s");
+        Measured.Note("write interruption during a switchover with default settings", interruption, "1 s; goal 0.3 s");
         Assert.True(
             interruption < TimeSpan.FromSeconds(8),
-            $"interrupted for {interruption}: somebody waited for a cycle or for the lease"
+            $"Writes were interrupted for {interruption}, as if an agent had waited for a cycle or for the lease."
         );
 
         await Cluster.WaitForReplicasAsync(2, Patience);
@@ -74,9 +75,7 @@ public class A_switchover : ClusterTest
         var old = await StartAsync(new ClusterOptions());
         await Cluster.WaitForReplicasAsync(2, Patience);
         var candidate = Cluster.Nodes.Last(n => n != old);
-        var later = DateTimeOffset
-            .UtcNow.AddSeconds(3)
-            .ToString("O", System.Globalization.CultureInfo.InvariantCulture);
+        var later = DateTimeOffset.UtcNow.AddSeconds(3).ToString("O", CultureInfo.InvariantCulture);
         var answer = await old.Rest.PostAsync(
             "/switchover",
             new()
@@ -117,9 +116,9 @@ public class A_switchover : ClusterTest
         var leader = await Cluster.WaitForLeaderAsync(Soon, otherThan: old);
         await writer.NextAcknowledgementAsync(Soon);
         Measured.Note(
-            "switchover through HAProxy, until the next row",
+            "write interruption during a switchover, through HAProxy",
             writer.LongestInterruption().Length,
-            "2.5 s is the goal"
+            "goal 2.5 s"
         );
 
         await Eventually.HoldsAsync(
@@ -151,7 +150,7 @@ public class A_switchover : ClusterTest
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
         await using var stuck = await old.ConnectAsync();
-        LinuxProcesses.Send(stuck.ProcessID, Signal.Stop); // it heeds no request to end, and the stop waits for it
+        LinuxProcesses.Send(stuck.ProcessID, Signal.Stop); // the shutdown waits for this backend
 
         var answer = await old.Rest.PostAsync("/switchover", new() { ["leader"] = old.Name });
         Assert.True(answer.Code == 503, $"{answer.Code} {answer.Body}");
@@ -168,7 +167,7 @@ public class A_switchover : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>What the node did in the last change of leader, by its metrics.</summary>
+    /// <summary>Returns the phases of the last handover that the node reports in its metrics.</summary>
     private static async Task<IEnumerable<string>> PhasesAsync(AgentProcess node) =>
         (await node.Rest.GetAsync("/metrics"))
             .Body.Split('\n')

@@ -12,7 +12,9 @@ public class A_switchover_with_synchronous_replication : ClusterTest
 
     private static readonly TimeProvider Clock = TimeProvider.System;
 
-    /// <summary>One cluster and one client: what differs is the mode. <c>./build.sh soak switchovers</c> prints the figures.</summary>
+    /// <summary>
+    /// Uses the same cluster and client for all modes. <c>./build.sh soak switchovers</c> prints the results.
+    /// </summary>
     [Fact(Explicit = true)]
     public async Task Interrupts_writing_a_little_longer_than_one_without()
     {
@@ -32,10 +34,10 @@ public class A_switchover_with_synchronous_replication : ClusterTest
             }
 
             Measured.Note(
-                $"no commits during a switchover, synchronous_mode {mode}",
+                $"write interruption during a switchover, synchronous_mode {mode}",
                 string.Join(", ", gaps.Select(gap => gap.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture)))
                     + " s",
-                "printed only"
+                "none"
             );
         }
 
@@ -47,7 +49,7 @@ public class A_switchover_with_synchronous_replication : ClusterTest
     {
         var leader = await Cluster.WaitForLeaderAsync(Soon);
         await Cluster.WaitForReplicasAsync(2, Patience);
-        var candidate = await Eventually.YieldsAsync("a standby may take over", Patience, async () =>
+        var candidate = await Eventually.YieldsAsync("a standby is eligible for the switchover", Patience, async () =>
         {
             var named =
                 mode == "off"

@@ -5,7 +5,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>The operator requires a watchdog device. A named pipe shows what it is told.</summary>
+/// <summary>
+/// Tests <c>watchdog.mode: required</c>. A named pipe stands in for the device and records what is written to it.
+/// </summary>
 public class A_watchdog : ClusterTest
 {
     private AgentProcess Node => Cluster.Nodes[0];
@@ -32,12 +34,12 @@ public class A_watchdog : ClusterTest
 
         Node.Start();
         var why = $"Watchdog device is not usable: {device}: No such file or directory";
-        await Eventually.HoldsAsync("the node says why it must not lead", Patience, async () =>
+        await Eventually.HoldsAsync("the node reports why it cannot be the leader", Patience, async () =>
             await Node.Rest.StatusAsync() is { } status
             && (bool?)status["watchdog_failed"] == true
             && ((string?)status["haagent"]?["may_not_lead"])?.StartsWith(why, StringComparison.Ordinal) == true
         );
-        await Eventually.HoldsAsync("its log says so too", Soon, () =>
+        await Eventually.HoldsAsync("the log has the same reason", Soon, () =>
             Node.LastLog().Contains(why, StringComparison.Ordinal)
         );
         Assert.Null(await Cluster.ReadStoreAsync("leader"));
@@ -49,7 +51,7 @@ public class A_watchdog : ClusterTest
 
         Send(Signal.Stop);
         pipe.ReadAll();
-        await Eventually.HoldsAsync("the lease guard has ended the server of the frozen agent", Patience, () =>
+        await Eventually.HoldsAsync("the lease guard has stopped the server of the suspended agent", Patience, () =>
             Node.PostgresProcesses().Count == 0
         );
         Assert.Equal("", pipe.ReadAll());

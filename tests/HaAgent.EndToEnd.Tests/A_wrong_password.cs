@@ -5,7 +5,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Who is not let in says so by the name of the setting, never by the password, and ends nothing that works.</summary>
+/// <summary>
+/// After a failed login, the agent logs the name of the setting but never the password, and it does not stop a working
+/// server.
+/// </summary>
 public class A_wrong_password : ClusterTest
 {
     private const string User = "haagent";
@@ -23,7 +26,7 @@ public class A_wrong_password : ClusterTest
 
     [Theory]
     [InlineData(User, Wrong)]
-    [InlineData("somebody", Right)]
+    [InlineData("unknown-user", Right)]
     [InlineData(null, null)]
     public async Task For_etcd_ends_the_start_of_a_node_without_a_server(string? user, string? password)
     {
@@ -62,12 +65,12 @@ public class A_wrong_password : ClusterTest
         await AssertSaidAsync();
         await AssertWritableAsync(Node.Name);
 
-        // So does one that is started above a running server.
+        // An agent that starts while its server is running also keeps running.
         await Node.KillAgentAsync();
         File.Delete(Node.LogFile);
         Node.Start();
         await AssertSaidAsync();
-        await Eventually.HoldsAsync("the node is not writable any more", Patience, async () =>
+        await Eventually.HoldsAsync("the node is no longer writable", Patience, async () =>
             !await Node.IsWritableAsync()
         );
         Assert.True(Node.IsRunning, Node.LastLog());
@@ -77,7 +80,7 @@ public class A_wrong_password : ClusterTest
         Assert.DoesNotContain("secret", Node.LastLog(1000), StringComparison.Ordinal);
 
         Task AssertSaidAsync() =>
-            Eventually.HoldsAsync("the agent says that etcd does not let it in", Soon, () =>
+            Eventually.HoldsAsync("the agent logs that etcd rejects its login", Soon, () =>
                 Node.LastLog(1000)
                     .Contains($"etcd3.username = '{User}': etcd does not let this user in", StringComparison.Ordinal)
             );
@@ -100,7 +103,7 @@ public class A_wrong_password : ClusterTest
         await Eventually.HoldsAsync("the agent names the setting", Patience, () =>
             Node.LastLog(1000).Contains(Sentence, StringComparison.Ordinal)
         );
-        await Cluster.WaitForCyclesAsync(3, Patience); // each of them asks the server again
+        await Cluster.WaitForCyclesAsync(3, Patience); // each cycle tries to log in again
         var log = Node.LastLog(1000);
         Assert.True(Node.IsRunning, log);
         Assert.Equal(1, log.Split(Sentence).Length - 1);

@@ -6,7 +6,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Every API wants a certificate: who has none does not even get an answer, also among the agents.</summary>
+/// <summary>Every REST API requires a client certificate, even for requests between the agents.</summary>
 public class An_API_under_TLS : ClusterTest
 {
     [Fact]
@@ -22,7 +22,8 @@ public class An_API_under_TLS : ClusterTest
             StringComparison.Ordinal
         );
 
-        // The key changes hands only when the candidate has been asked for its position, and has answered.
+        // The leader releases its lock only after the candidate has reported its WAL position, which requires a TLS
+        // request between the agents.
         var switched = await Cluster.Ctl.RunAsync([
             "switchover",
             "--leader",
@@ -39,7 +40,7 @@ public class An_API_under_TLS : ClusterTest
             StringComparison.Ordinal
         );
 
-        // A new certificate of the same authority would do; one of another shows at once that it is in use.
+        // The renewed certificate comes from another CA, so that a client can easily detect when it is in use.
         var renewed = TestCertificates.Create(Path.Combine(folder.Path, "renewed"));
         File.Copy(renewed.ServerCertificate, certificates.ServerCertificate, overwrite: true);
         File.Copy(renewed.ServerKey, certificates.ServerKey, overwrite: true);
@@ -61,11 +62,14 @@ public class An_API_under_TLS : ClusterTest
     }
 
     private static Task WaitForLogAsync(AgentProcess node, string text) =>
-        Eventually.HoldsAsync($"the log of {node.Name} says '{text}'", Soon, async () =>
+        Eventually.HoldsAsync($"the log of {node.Name} contains '{text}'", Soon, async () =>
             (await File.ReadAllTextAsync(node.LogFile)).Contains(text, StringComparison.Ordinal)
         );
 
-    /// <summary>The client's certificate is of the old authority, the server's of the new one.</summary>
+    /// <summary>
+    /// Returns files that trust the CA of <paramref name="server"/> and present the client certificate of
+    /// <paramref name="client"/>.
+    /// </summary>
     private static TestCertificates Trusting(TestCertificates server, TestCertificates client)
     {
         File.Copy(client.ClientCertificate, server.ClientCertificate, overwrite: true);

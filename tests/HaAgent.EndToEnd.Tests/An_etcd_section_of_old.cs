@@ -7,14 +7,17 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A file with an <c>etcd</c> section, beside an etcd in which a cluster may live by the old v2 protocol.</summary>
+/// <summary>
+/// The configuration has an <c>etcd</c> section instead of <c>etcd3</c>, so a Patroni cluster may exist in the v2 key
+/// space of the same etcd.
+/// </summary>
 public class An_etcd_section_of_old : ClusterTest
 {
     [Fact]
     public async Task Begins_no_second_cluster_beside_one_that_lives_by_the_old_protocol_and_lets_it_be_moved()
     {
         using var folder = TempFolder.Create("v2");
-        await using var etcd = await EtcdServers.StartAsync(new() { AnswersV2 = true, Folder = folder.Path });
+        await using var etcd = await EtcdServers.StartAsync(new EtcdSetup { AnswersV2 = true, Folder = folder.Path });
         await PrepareAsync(
             new ClusterOptions
             {
@@ -30,9 +33,9 @@ public class An_etcd_section_of_old : ClusterTest
         node.Start();
         await AssertRefusedAsync(node);
         Assert.Equal(revision, await etcd.RevisionAsync());
-        Assert.False(Directory.Exists(node.DataDirectory), "it has begun a data directory");
+        Assert.False(Directory.Exists(node.DataDirectory), "The agent has created a data directory.");
 
-        // Nothing there any more: the section serves, through the v3 protocol.
+        // Without v2 keys, the agent accepts the section and uses the v3 API.
         await RemoveAsync(etcd);
         var said = CountInLog(node, "served through etcd's v3 protocol");
         await Cluster.StartAgentsAsync(TestContext.Current.CancellationToken);
@@ -40,7 +43,7 @@ public class An_etcd_section_of_old : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         Assert.Equal(said + 1, CountInLog(node, "served through etcd's v3 protocol"));
 
-        // Somebody else's keys appear: an agent that comes back to its own primary goes on with it.
+        // v2 keys appear later. A restarted agent keeps managing its own primary.
         await SetAsync(etcd, "leader", "x");
         await node.KillAgentAsync();
         node.Start();
@@ -48,19 +51,19 @@ public class An_etcd_section_of_old : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         Assert.Equal("", writer.Disturbance);
 
-        // The same server as if it had been led by the old protocol: no lease of ours, no key in v3.
+        // Make the server look as if Patroni had managed it through the v2 API: no lease and no v3 keys.
         Assert.Equal(0, (await Cluster.Ctl.RunAsync(["pause", "--wait"])).ExitCode);
         await node.StopAsync(Patience);
         await EtcdCtl.RunAsync(etcd.Hosts, "del", "--prefix", "/service/");
         var postmaster = node.PostmasterPid();
-        File.Delete(node.DataDirectory + ".haagent-postmaster.log"); // as if another agent had started it
+        File.Delete(node.DataDirectory + ".haagent-postmaster.log"); // shows that HaAgent started the server
 
-        // Nor does it begin a cluster around that server while etcd is silent and nobody knows.
+        // While etcd is unavailable, the agent cannot check for v2 keys, so it must not create a cluster either.
         const string Unclear = "it is not clear whether this cluster lives in etcd's old v2 protocol";
         await etcd.KillAllAsync();
         node.Start();
         await Eventually.HoldsAsync(
-            "the agent says what it waits for",
+            "the agent logs what it is waiting for",
             Patience,
             () => CountInLog(node, Unclear) > 0,
             TestContext.Current.CancellationToken
@@ -70,15 +73,15 @@ public class An_etcd_section_of_old : ClusterTest
         Assert.Empty(await etcd.ReadAllAsync("/service/"));
         await AssertWritableAsync(node.Name);
 
-        // As the message says.
+        // Follow the advice in the error message and rename the section.
         node.WriteConfiguration(node.Configuration with { MoreLocal = Section("etcd3", etcd) });
         node.Start();
         await Cluster.WaitForLeaderAsync(node, Patience);
 
-        // The tool finds members and the pause by their keys, which come back a turn after the leader's.
+        // haagentctl needs the member key and the config key, which are written one cycle after the leader key.
         string[] needed = ["/service/batman/config", "/service/batman/members/" + node.Name];
         await Eventually.HoldsAsync(
-            "the store knows the node and the configuration",
+            "the DCS has the member key and the config key",
             Patience,
             async () => (await etcd.ReadAllAsync("/service/")).Keys.Intersect(needed).Count() == needed.Length,
             TestContext.Current.CancellationToken

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -5,8 +6,9 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests;
 
 /// <summary>
-/// What real files have, all at once: numbers as text, rules as one block, IPv6 addresses with and without brackets, passwords with every
-/// character that something takes for its own, and names with dots, blanks and capitals.
+/// Combines the oddities of real configuration files: numbers as strings, <c>pg_hba</c> as one block of text, IPv6
+/// addresses with and without brackets, special characters in passwords, and names with dots, spaces and capital
+/// letters.
 /// </summary>
 public class An_oddly_written_configuration : ClusterTest
 {
@@ -25,7 +27,9 @@ public class An_oddly_written_configuration : ClusterTest
                         """
                         {
                           "ttl": "20", "loop_wait": "5", "retry_timeout": "5", "maximum_lag_on_failover": "1048576",
-                          "postgresql": { "use_pg_rewind": "yes", "parameters": { "max_connections": "90", "work_mem": "8192" } }
+                          "postgresql": {
+                            "use_pg_rewind": "yes", "parameters": { "max_connections": "90", "work_mem": "8192" }
+                          }
                         }
                         """
                     )!
@@ -46,7 +50,7 @@ public class An_oddly_written_configuration : ClusterTest
             (await leader.QueryAsync("SHOW max_connections"), await leader.QueryAsync("SHOW work_mem"))
         );
 
-        // The dynamic configuration takes numbers as text as well.
+        // The dynamic configuration also accepts numbers as strings.
         var patched = await leader.Rest.PatchConfigAsync(
             JsonNode
                 .Parse(
@@ -61,7 +65,7 @@ public class An_oddly_written_configuration : ClusterTest
             )
         );
 
-        // From hand to hand, by names that a shell and a URL must be told carefully.
+        // Switch over to each other member. Their names need quoting in a shell and escaping in a URL.
         foreach (var next in Cluster.Nodes.Where(node => node != leader))
         {
             var switchover = await Cluster.Ctl.RunAsync([
@@ -76,7 +80,7 @@ public class An_oddly_written_configuration : ClusterTest
             await Cluster.WaitForReplicasAsync(2, Patience);
         }
 
-        // A crash, so that the old primary must be brought back with the rewind user's password.
+        // After a crash, the old primary must rejoin with the password of the rewind user.
         var last = await Cluster.WaitForLeaderAsync(Soon);
         await Cluster.LoseHostAndLeaseAsync(last);
         await Cluster.WaitForLeaderAsync(Patience, otherThan: last);
@@ -85,13 +89,14 @@ public class An_oddly_written_configuration : ClusterTest
         await AssertOneWriterAtMostAsync();
         Assert.All(Cluster.Nodes, node =>
             Assert.DoesNotContain("%20 :", node.LastLog(10_000), StringComparison.Ordinal)
-        ); // no password
+        ); // no password is logged
         Assert.All(Cluster.Nodes, node =>
             Assert.DoesNotContain(" line : PostgreSQL does not take", node.LastLog(10_000), StringComparison.Ordinal)
         );
     }
 
-    /// <param name="restListen">Forms with the port left out; <paramref name="connect"/> serves both connect_address settings.</param>
+    /// <summary>Writes the configuration of a node. In each address, <c>{0}</c> stands for the port.</summary>
+    /// <param name="connect">The <c>connect_address</c> of both the REST API and PostgreSQL.</param>
     private static void Write(AgentProcess node, string name, string restListen, string connect, string listen)
     {
         var configuration = node.Configuration;
@@ -132,8 +137,7 @@ public class An_oddly_written_configuration : ClusterTest
         );
     }
 
-    private static string With(string form, int port) =>
-        string.Format(System.Globalization.CultureInfo.InvariantCulture, form, port);
+    private static string With(string form, int port) => string.Format(CultureInfo.InvariantCulture, form, port);
 
     private async Task<string?> PublishedAsync(AgentProcess node) =>
         (string?)JsonNode.Parse((await Cluster.ReadStoreAsync($"members/{node.Name}"))!.Value)!["conn_url"];

@@ -15,11 +15,11 @@ public class An_outage_of_etcd : ClusterTest
 
         var key = await Cluster.LeaderKeyAsync();
         await Cluster.Store.KillAllAsync();
-        await Eventually.HoldsAsync("the leader has tried to renew in vain", Soon, () => RenewalsInVain(leader) > 0);
+        await Eventually.HoldsAsync("a lease renewal has failed", Soon, () => RenewalsInVain(leader) > 0);
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();
 
-        // Two renewals: nothing is left then of the time that was held before the outage.
+        // After two renewals, the leader no longer depends on a renewal from before the outage.
         await Cluster.Store.WaitForRenewalAsync(key, Patience);
         await Cluster.Store.WaitForRenewalAsync(key, Patience);
         Assert.Equal(key, await Cluster.ReadStoreAsync("leader"));
@@ -42,20 +42,24 @@ public class An_outage_of_etcd : ClusterTest
 
         await Cluster.Store.KillAllAsync();
         var outage = TimeProvider.System.GetTimestamp();
-        await Eventually.HoldsAsync("nobody is writable any more", Patience, async () =>
+        await Eventually.HoldsAsync("no node is writable", Patience, async () =>
             (await Cluster.WritableAsync()).Count == 0
         );
         var writableFor = TimeProvider.System.GetElapsedTime(outage);
-        Measured.Note("etcd gone until nobody is writable", writableFor, $"ttl = {options.TtlSeconds} s");
+        Measured.Note(
+            "time from an etcd outage until no node is writable",
+            writableFor,
+            $"ttl = {options.TtlSeconds} s"
+        );
         Assert.True(
             writableFor < TimeSpan.FromSeconds(options.TtlSeconds),
-            $"writable for {writableFor} without a store"
+            $"The primary stayed writable for {writableFor} without the DCS."
         );
         Assert.InRange(RenewalsInVain(leader), 1, MostRenewalsInVain);
 
-        // Nothing announces the end of a lease whose store is gone: the replicas would have to go by the clock alone, and must not.
+        // Without the DCS, the replicas cannot see the lease expire. They must not promote based on their own clocks.
         await Eventually.KeepsHoldingAsync(
-            "nobody is writable without a store",
+            "no node is writable during the outage",
             TimeSpan.FromSeconds(options.TtlSeconds) - writableFor + TimeSpan.FromSeconds(3),
             async () => (await Cluster.WritableAsync()).Count == 0
         );
@@ -70,7 +74,9 @@ public class An_outage_of_etcd : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>Some in the rhythm of <c>retry_timeout</c>, and a few with what little time is left in the end.</summary>
+    /// <summary>
+    /// The leader retries once per <c>retry_timeout</c>, and a few more times shortly before its deadline.
+    /// </summary>
     private const int MostRenewalsInVain = 20;
 
     private static int RenewalsInVain(AgentProcess leader) =>
@@ -86,7 +92,7 @@ public class An_outage_of_etcd : ClusterTest
         var key = await Cluster.LeaderKeyAsync();
         foreach (var member in Cluster.Store.Members)
         {
-            // Silent rather than refusing: the harder of the two for a client.
+            // A member that hangs is harder for a client to handle than one that refuses connections.
             member.Freeze();
             await Cluster.Store.WaitForRenewalAsync(key, Patience);
             member.Thaw();

@@ -20,7 +20,7 @@ public class An_outage_of_etcd_in_failsafe_mode : ClusterTest
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
         var postmaster = leader.PostmasterPid();
-        await Eventually.HoldsAsync("the leader has listed all members", Soon, async () =>
+        await Eventually.HoldsAsync("the failsafe key lists all members", Soon, async () =>
             (await leader.Rest.GetAsync("/failsafe")) is { Code: 200, Json: var list }
             && list.AsObject().Count == Cluster.Nodes.Count
         );
@@ -28,7 +28,7 @@ public class An_outage_of_etcd_in_failsafe_mode : ClusterTest
         await Cluster.Store.KillAllAsync();
         var before = await leader.QueryAsync("SELECT pg_current_wal_insert_lsn()");
         var outage = TimeProvider.System.GetTimestamp();
-        await Eventually.KeepsHoldingAsync("the leader accepts writes without a store", 2.5 * Ttl, async () =>
+        await Eventually.KeepsHoldingAsync("the leader accepts writes during the outage", 2.5 * Ttl, async () =>
             (await Cluster.WritableAsync()).SequenceEqual([leader.Name])
         );
         await writer.NextAcknowledgementAsync(Soon);
@@ -54,24 +54,31 @@ public class An_outage_of_etcd_in_failsafe_mode : ClusterTest
         await Cluster.Store.WaitForRenewalAsync(await Cluster.LeaderKeyAsync(), Patience);
         await writer.NextAcknowledgementAsync(Soon);
         Measured.Note(
-            "longest pause of a client in failsafe mode",
+            "longest write interruption in failsafe mode",
             writer.LongestInterruption(outage).Length,
             $"ttl = {Ttl.TotalSeconds} s"
         );
         Assert.Equal("", writer.Disturbance);
         Assert.Equal(postmaster, leader.PostmasterPid());
 
-        // Its PostgreSQL runs on. But nobody can tell that from here, nor that it does not lead.
+        // The member's PostgreSQL keeps running, but without its agent the leader cannot rule out that it is promoted.
         var silent = Cluster.Nodes.First(node => node != leader);
         await silent.KillAgentAsync();
         await Cluster.Store.KillAllAsync();
         outage = TimeProvider.System.GetTimestamp();
-        await Eventually.HoldsAsync("nobody is writable any more", Patience, async () =>
+        await Eventually.HoldsAsync("no node is writable", Patience, async () =>
             (await Cluster.WritableAsync()).Count == 0
         );
         var writableFor = TimeProvider.System.GetElapsedTime(outage);
-        Measured.Note("etcd and a member gone until nobody is writable", writableFor, $"ttl = {Ttl.TotalSeconds} s");
-        Assert.True(writableFor < Ttl, $"writable for {writableFor} without a store and without a member's word");
+        Measured.Note(
+            "time from losing etcd and a member until no node is writable",
+            writableFor,
+            $"ttl = {Ttl.TotalSeconds} s"
+        );
+        Assert.True(
+            writableFor < Ttl,
+            $"The primary stayed writable for {writableFor} without the DCS and one member."
+        );
 
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();

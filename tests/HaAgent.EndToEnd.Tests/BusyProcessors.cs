@@ -2,14 +2,13 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Two endless loops for each processor of this machine.</summary>
+/// <summary>Saturates the machine with two busy loops for each CPU until it is disposed.</summary>
 internal sealed class BusyProcessors : IAsyncDisposable
 {
     private readonly List<ChildProcess> _loops;
 
     private BusyProcessors(List<ChildProcess> loops) => _loops = loops;
 
-    /// <param name="folder">For their output, of which there is none.</param>
     public static BusyProcessors Start(string folder) =>
         new([.. Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(index => Loop(folder, index))]);
 

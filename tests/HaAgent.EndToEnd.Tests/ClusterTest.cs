@@ -4,7 +4,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A test with a cluster of its own. When it fails, the nodes' logs are kept beside the results.</summary>
+/// <summary>
+/// The base class of tests that start their own clusters. If a test fails, the logs of its nodes are saved.
+/// </summary>
 public abstract class ClusterTest : IAsyncLifetime
 {
     protected static readonly TimeSpan Soon = TimeSpan.FromSeconds(15);
@@ -12,11 +14,13 @@ public abstract class ClusterTest : IAsyncLifetime
 
     private readonly List<TestCluster> _clusters = [];
 
-    /// <summary>The first one.</summary>
+    /// <summary>The first cluster that the test has started.</summary>
     protected TestCluster Cluster =>
         _clusters.FirstOrDefault() ?? throw new InvalidOperationException("The test has not started its cluster.");
 
-    /// <summary>A client pace at which an interruption is seen to a few milliseconds, and the machine is not kept busy.</summary>
+    /// <summary>
+    /// A delay between writes that measures interruptions to a few milliseconds without saturating the machine.
+    /// </summary>
     protected static TimeSpan Pace { get; } = TimeSpan.FromMilliseconds(2);
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
@@ -24,7 +28,9 @@ public abstract class ClusterTest : IAsyncLifetime
     public async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
-        foreach (var cluster in Enumerable.Reverse(_clusters)) // a later one may use the store of the first
+
+        // Dispose in reverse order, because a later cluster may use the etcd of the first one.
+        foreach (var cluster in Enumerable.Reverse(_clusters))
         {
             if (TestContext.Current.TestState?.Result == TestResult.Failed)
             {
@@ -35,7 +41,9 @@ public abstract class ClusterTest : IAsyncLifetime
         }
     }
 
-    /// <summary>Starts a whole cluster and returns its leader. The test is skipped if it asks for volumes, and none can be mounted.</summary>
+    /// <summary>
+    /// Starts a cluster and returns its leader. Skips the test if it needs volumes and this machine cannot mount them.
+    /// </summary>
     protected async Task<AgentProcess> StartAsync(ClusterOptions options)
     {
         if (options.VolumeMebibytes is not null && await SmallVolume.RefusedAsync() is { } refused)
@@ -47,17 +55,19 @@ public abstract class ClusterTest : IAsyncLifetime
         return await _clusters[^1].WaitForLeaderAsync(Soon);
     }
 
-    /// <summary>Starts etcd and writes the nodes' files, but starts no agent.</summary>
+    /// <summary>Starts etcd and writes the configuration files, but starts no agent.</summary>
     protected async Task<TestCluster> PrepareAsync(ClusterOptions options)
     {
         _clusters.Add(await TestCluster.PrepareAsync(options));
         return _clusters[^1];
     }
 
-    /// <summary>The invariant behind all others: at no time did two servers accept writes.</summary>
+    /// <summary>Stops the witness and asserts that two servers never accepted writes at the same time.</summary>
     protected async Task AssertOneWriterAtMostAsync() => Assert.Empty(await Cluster.SecondWriterAsync());
 
-    /// <summary>Every acknowledged row is on every one of these nodes, once they have caught up.</summary>
+    /// <summary>
+    /// Stops the writer, waits for the nodes to catch up, and asserts that each has every acknowledged row.
+    /// </summary>
     protected async Task AssertNothingLostAsync(WriterClient writer, params IEnumerable<AgentProcess> nodes)
     {
         await writer.StopAsync();
@@ -75,9 +85,9 @@ public abstract class ClusterTest : IAsyncLifetime
         }
     }
 
-    /// <summary>Waits until <c>haagentctl list</c> says this below its table.</summary>
+    /// <summary>Waits until <c>haagentctl list</c> prints this problem of a node below its table.</summary>
     protected Task ListSaysAsync(AgentProcess node, string trouble) =>
-        Eventually.HoldsAsync($"list says of {node.Name}: {trouble}", Patience, async () =>
+        Eventually.HoldsAsync($"haagentctl list reports for {node.Name}: {trouble}", Patience, async () =>
             (await Cluster.Ctl.RunAsync(["list"]))
                 .OrThrow()
                 .Out.Contains($" {node.Name}: {trouble}", StringComparison.Ordinal)

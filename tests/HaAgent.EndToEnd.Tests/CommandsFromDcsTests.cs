@@ -28,7 +28,7 @@ public class CommandsFromDcsTests : ClusterTest
         Assert.Equal(1, edit.ExitCode);
         Assert.Contains("haagent.commands_from_dcs is false", edit.Err, StringComparison.Ordinal);
 
-        // patronictl and etcdctl do not ask the member.
+        // patronictl and etcdctl write to the DCS directly, which bypasses that check.
         var document = JsonNode.Parse((await Cluster.ReadStoreAsync("config"))!.Value)!;
         var parameters = document["postgresql"]!["parameters"] ??= new JsonObject();
         (parameters["ssl_passphrase_command"], parameters["work_mem"]) = ("echo hunter2", "9MB");

@@ -5,13 +5,15 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A test in which a name in the DCS no longer says which node has the acknowledged commits.</summary>
+/// <summary>
+/// The base class of tests in which the DCS no longer identifies the node that has the acknowledged commits.
+/// </summary>
 /// <remarks>
-/// These tests play the whole scenario before they assert anything, so that a failure shows how many rows were lost.
+/// These tests run the whole scenario before they assert anything, so that a failure shows how many rows were lost.
 /// </remarks>
 public abstract class DataLossTest : ClusterTest
 {
-    /// <summary>How many rows a test writes that a stale node lacks.</summary>
+    /// <summary>The number of rows that a test writes and that the stale node does not have.</summary>
     protected const int Rows = 100;
 
     /// <summary>Enough time for a lease to expire and for a node to rejoin afterwards.</summary>
@@ -45,7 +47,7 @@ public abstract class DataLossTest : ClusterTest
             await node.QueryAsync("SELECT 1") == "1"
         );
 
-    /// <summary>The timeline of a primary.</summary>
+    /// <summary>Returns the current timeline of a primary.</summary>
     protected static async Task<int> TimelineAsync(AgentProcess primary) =>
         int.Parse(
             (await primary.QueryAsync("SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"))!,
@@ -73,7 +75,9 @@ public abstract class DataLossTest : ClusterTest
             $"{acknowledged} rows acknowledged, {lost} lost, {seconds:0.0} s with two writable servers"
         );
         TestContext.Current.TestOutputHelper?.WriteLine(figures);
-        Measured.Note(TestContext.Current.Test!.TestDisplayName.Split('.', 4)[^1], figures, "0 lost, 0 s");
+        var namespacePrefix = $"{TestContext.Current.TestClass!.TestClassNamespace}.";
+        var test = TestContext.Current.Test!.TestDisplayName[namespacePrefix.Length..];
+        Measured.Note(test, figures, "0 lost, 0 s");
     }
 
     protected AgentProcess OtherThan(AgentProcess node) => Cluster.Nodes.Single(other => other != node);
@@ -98,7 +102,7 @@ public abstract class DataLossTest : ClusterTest
     }
 
     /// <summary>
-    /// Stops the writer and prints the figures. Asserts that the leader has every acknowledged row, and that there was
+    /// Stops the writer and records the result. Asserts that the leader has every acknowledged row, and that there was
     /// never a second writer.
     /// </summary>
     /// <returns>The leader.</returns>

@@ -106,7 +106,9 @@ public class DcsRepairTests : DataLossTest
         }
     }
 
-    /// <summary>Ages etcd, so that the few writes of a repair do not bring it back to its former revision.</summary>
+    /// <summary>
+    /// Advances the revision of etcd, so that the few writes of a repair cannot reach it again after a rollback.
+    /// </summary>
     private static async Task AdvanceRevisionAsync(TestCluster cluster)
     {
         for (var i = 0; i < 50; i++)
@@ -159,6 +161,8 @@ public class DcsRepairTests : DataLossTest
         );
     }
 
-    /// <summary>What <c>/leader</c>, <c>/initialize</c>, <c>/config</c> and <c>/history</c> say.</summary>
+    /// <summary>
+    /// The relevant contents of <c>/leader</c>, <c>/initialize</c>, <c>/config</c> and <c>/history</c>.
+    /// </summary>
     private sealed record Keys(string? Leader, string? SystemId, string? WorkMem, string SwitchPoints);
 }

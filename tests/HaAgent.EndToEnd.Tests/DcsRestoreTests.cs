@@ -48,6 +48,7 @@ public class DcsRestoreTests : DataLossTest
             }
         );
 
+    /// <summary>Saves an etcd snapshot, stops the leader, and writes rows on the new leader.</summary>
     /// <returns>The new leader.</returns>
     private async Task<AgentProcess> SaveSnapshotAndFailOverAsync(AgentProcess former, WriterClient writer)
     {

@@ -3,10 +3,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Everything at once that could keep an agent from its work.</summary>
+/// <summary>Applies every kind of load that could delay an agent, until it is disposed.</summary>
 /// <remarks>
-/// PostgreSQL hangs, and so does the reader of the log; work that does not end holds threads of the pool; the processors
-/// are busy; clients are slow.
+/// PostgreSQL and the reader of the log are suspended, pool threads are blocked, all CPUs are busy, and slow clients
+/// occupy the REST API.
 /// </remarks>
 internal sealed class Disturbances : IAsyncDisposable
 {
@@ -43,12 +43,12 @@ internal sealed class Disturbances : IAsyncDisposable
         }
     }
 
-    /// <summary>That they are what they claim to be.</summary>
+    /// <summary>Asserts that the load is still in effect.</summary>
     public void AssertInForce()
     {
         Assert.NotEmpty(_hung);
         Assert.All(_hung, process => Assert.Equal('T', LinuxProcesses.Read(process.Pid)?.State));
-        Assert.True(_node.Hold.IsLogBlocked, "somebody reads the log");
+        Assert.True(_node.Hold.IsLogBlocked, "The log is not blocked.");
         Assert.Equal(ItemsInPool, _node.Hold.ItemsInPool);
         Assert.InRange(Directory.GetDirectories($"/proc/{_node.Agent.Pid}/task").Length, ItemsInPool, int.MaxValue);
         Assert.NotNull(_busy);

@@ -20,7 +20,7 @@ public class DivergedWalTests : ClusterTest
         var kept = await old.QueryAsync("CREATE TABLE t AS SELECT 0 AS n; SELECT xmin::text FROM t");
         await TestCluster.WaitUntilCaughtUpAsync(old, [replica], Patience);
 
-        // A stopped walsender leaves nothing in the socket that the replica could still read.
+        // Suspend the walsender, not the receiver, so that no WAL is left in the socket for the replica to read.
         var sender = old.PostgresProcesses().Single(p => p.Title.Contains("walsender", StringComparison.Ordinal));
         LinuxProcesses.Send(sender.Pid, Signal.Stop);
         var lost = new List<string?>();

@@ -33,7 +33,9 @@ public class DuplicateNameTests : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>Nothing answers at the published address, so only the lease tells a restart from a duplicate.</summary>
+    /// <summary>
+    /// The published address is unreachable, so only the lease distinguishes a restart from a duplicate.
+    /// </summary>
     [Fact]
     public async Task RefusesDuplicateButAcceptsRestart_WhenLeaderApiIsUnreachable()
     {
@@ -57,7 +59,7 @@ public class DuplicateNameTests : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>As when it replaces Patroni, the agent has no record of the lease that holds its keys.</summary>
+    /// <summary>The agent has no record of the lease of its keys. The same happens when it replaces Patroni.</summary>
     [Fact]
     public async Task KeepsLock_WhenRestartedWithoutItsRunDirectory()
     {

@@ -3,7 +3,10 @@ using System.Net.Sockets;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Clients that occupy a server: some say nothing, others say one byte at a time and never finish.</summary>
+/// <summary>
+/// Clients that occupy the connections of an HTTP server. Idle clients send nothing, and slow clients send an endless
+/// request one byte at a time.
+/// </summary>
 internal sealed class HangingClients : IAsyncDisposable
 {
     private static readonly TimeSpan BetweenBytes = TimeSpan.FromMilliseconds(500);
@@ -57,7 +60,7 @@ internal sealed class HangingClients : IAsyncDisposable
         }
     }
 
-    /// <summary>A server may well throw such a client out: then it comes back.</summary>
+    /// <summary>Sends one byte, and reconnects if the server has closed the connection.</summary>
     private async Task SendByteAsync(int index, byte value, int port)
     {
         try
@@ -77,7 +80,7 @@ internal sealed class HangingClients : IAsyncDisposable
             }
             catch (SocketException)
             {
-                // Not now: the next byte tries again.
+                // The attempt to send the next byte reconnects again.
             }
         }
     }

@@ -17,9 +17,9 @@ public class HardenedClusterTests : ClusterTest
     {
         using var folder = TempFolder.Create("hardened");
         var certificates = TestCertificates.Create(folder.Path);
-        await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
+        await using var etcd = await EtcdServers.StartAsync(new EtcdSetup { Certificates = certificates });
         await PrepareAsync(
-            new()
+            new ClusterOptions
             {
                 Nodes = 2,
                 Store = etcd,
@@ -60,7 +60,9 @@ public class HardenedClusterTests : ClusterTest
         Assert.All(Cluster.Nodes, node => Assert.DoesNotMatch("permission denied|secret", node.LastLog(10_000)));
     }
 
-    /// <summary>The example as a patch for a test node's file, without the addresses and paths of its host.</summary>
+    /// <summary>
+    /// Loads the example as overrides for a test node's configuration, without its host-specific addresses and paths.
+    /// </summary>
     private static JsonObject Example(TestCertificates certificates)
     {
         var text = ReadRepositoryFile("packaging/examples/haagent-hardened.yml")
@@ -81,7 +83,7 @@ public class HardenedClusterTests : ClusterTest
             user!["password"] = null;
         }
 
-        // For the test's own connections. The agents do not use this user over TCP.
+        // The test's own connections need this rule. The agents do not connect as this user over TCP.
         postgresql["pg_hba"]!.AsArray().Add((JsonNode)"hostnossl all postgres 127.0.0.1/32 scram-sha-256");
         return root;
     }
@@ -102,7 +104,7 @@ public class HardenedClusterTests : ClusterTest
         ];
         foreach (var (name, password) in credentials)
         {
-            // The mode and the owner that systemd gives a credential.
+            // Use the mode and the owner that systemd gives a credential.
             var file = folder.File(name + "-password");
             File.WriteAllText(file, password + "\n");
             File.SetUnixFileMode(file, UnixFileMode.UserRead);

@@ -21,7 +21,7 @@ public class InvalidDynamicConfigTests : ClusterTest
     public async Task KeepsLastGoodValues_WhenInvalidOnesAreWritten()
     {
         var leader = await StartAsync(
-            new()
+            new ClusterOptions
             {
                 Nodes = 2,
                 LoopWaitSeconds = 1,
@@ -49,7 +49,7 @@ public class InvalidDynamicConfigTests : ClusterTest
         await AssertReportedAsync("ttl", "postgresql.parameters");
         await AssertParametersAsync("true 7MB 0 0");
 
-        // The valid part of a document applies. Only the catalog rules out this work_mem.
+        // The valid settings of a document are applied. This work_mem is detected only by the parameter catalog.
         await StoreAsync(good, """{"postgresql": {"parameters": {"work_mem": "banana", "lock_timeout": "9s"}}}""");
         await AssertReportedAsync("postgresql.parameters.work_mem");
         await AssertParametersAsync("true 7MB 9s 0");

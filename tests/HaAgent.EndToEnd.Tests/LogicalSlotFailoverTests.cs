@@ -28,7 +28,8 @@ public class LogicalSlotFailoverTests : ClusterTest
         await second.QueryAsync("INSERT INTO t VALUES (101)");
         Assert.Equal("101", await second.QueryAsync(ConsumeInserts));
 
-        // A copy that has missed several moves of catalog_xmin becomes usable again, although the consumer is idle.
+        // A slot copy that has missed several advances of catalog_xmin becomes usable again, even with an idle
+        // consumer.
         await first.StopAsync(Patience);
         for (var round = 0; round < 3; round++)
         {
@@ -50,9 +51,11 @@ public class LogicalSlotFailoverTests : ClusterTest
         second.Start();
         await WaitForUsableCopyAsync(second);
         await second.StopAsync(Patience);
-        File.Delete(Path.Combine(second.DataDirectory, "pg_wal", await SegmentOfSlotAsync(first))); // as under Patroni
 
-        // The copy is due to be advanced as soon as the replica is back.
+        // Patroni copies only the state file of a slot, so its WAL may be missing.
+        File.Delete(Path.Combine(second.DataDirectory, "pg_wal", await SegmentOfSlotAsync(first)));
+
+        // Advance the slot, so that the replica tries to advance its copy as soon as it restarts.
         await first.QueryAsync(
             $"""
             SELECT pg_replication_slot_advance(
@@ -121,7 +124,9 @@ public class LogicalSlotFailoverTests : ClusterTest
         Assert.Equal("100", await second.QueryAsync(ConsumeInserts));
     }
 
-    /// <summary>No replica that joins afterwards can get a usable copy.</summary>
+    /// <summary>
+    /// Deletes the slot's oldest WAL segment, so that no replica that joins later can get a usable copy.
+    /// </summary>
     private static async Task DeleteWalOfSlotAsync(AgentProcess primary)
     {
         await primary.QueryAsync("CHECKPOINT");
@@ -140,11 +145,12 @@ public class LogicalSlotFailoverTests : ClusterTest
             $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}' AND confirmed_flush_lsn IS NOT NULL"
         ) == "1";
 
-    /// <returns>The primary a, and b, which has not been started.</returns>
+    /// <summary>Starts node a with a logical slot that has 100 unread rows.</summary>
+    /// <returns>The primary a, and node b, which has not been started.</returns>
     private async Task<(AgentProcess First, AgentProcess Second)> StartWithUnreadRowsAsync(int nodes = 2)
     {
         await PrepareAsync(
-            new()
+            new ClusterOptions
             {
                 Nodes = nodes,
                 Witness = false,
@@ -182,7 +188,7 @@ public class LogicalSlotFailoverTests : ClusterTest
         Assert.Equal(412, immediate.Code);
         Assert.Contains(Refusal, immediate.Body, StringComparison.Ordinal);
 
-        // The leader finds this one in the DCS, like a request that was written there directly.
+        // The leader reads a scheduled switchover from the DCS, like a request that was written there directly.
         var at = DateTimeOffset.UtcNow.AddSeconds(3).ToString("O");
         var scheduled = await leader.Rest.PostAsync("/switchover", new() { ["leader"] = "a", ["scheduled_at"] = at });
         Assert.True(scheduled.Code == 202, scheduled.Body);

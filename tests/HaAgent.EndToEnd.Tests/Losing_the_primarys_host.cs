@@ -25,17 +25,17 @@ public class Losing_the_primarys_host : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         var gap = writer.LongestInterruption();
         Measured.Note(
-            $"host lost, ttl {options.TtlSeconds}, until the next row",
+            $"write interruption after a host loss, ttl {options.TtlSeconds}",
             gap.Length,
             $"ttl + 2 s = {options.TtlSeconds + 2} s"
         );
         var waited = Clock.GetElapsedTime(lost, gap.Start) + gap.Length;
         Assert.True(
             waited >= leaseLeft,
-            $"a row was written {waited} after the loss, but the lease had {leaseLeft} left"
+            $"A row was written {waited} after the host loss, but the lease had {leaseLeft} left."
         );
 
-        // The host comes back: its agent finds the old data and joins as a replica.
+        // When the host returns, its agent finds the old data and rejoins as a replica.
         old.Start();
         await Cluster.WaitUntilStreamingAsync(old, Patience);
         await AssertWritableAsync(successor.Name);
@@ -58,7 +58,7 @@ public class Losing_the_primarys_host : ClusterTest
         var successor = await Cluster.WaitForLeaderAsync(Patience, otherThan: old);
         await writer.NextAcknowledgementAsync(Soon);
         Measured.Note(
-            $"host lost with etcd's leader, ttl {options.TtlSeconds}, until the next row",
+            $"write interruption after losing a host and the etcd leader, ttl {options.TtlSeconds}",
             writer.LongestInterruption().Length,
             $"ttl + 5 s = {options.TtlSeconds + 5} s"
         );

@@ -3,7 +3,9 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Figures that the tests take, printed by <c>build.sh</c> after the tier; and the logs of failed tests.</summary>
+/// <summary>
+/// Saves the measurements of the tests, which <c>build.sh</c> prints after the run, and the logs of failed tests.
+/// </summary>
 internal static class Measured
 {
     private static readonly Lock Gate = new();
@@ -13,7 +15,7 @@ internal static class Measured
         ? named
         : Path.Combine(AppContext.BaseDirectory, "logs");
 
-    /// <summary>Prints a figure, and what it may be at most by the product's limits.</summary>
+    /// <summary>Records a measurement together with its limit or goal. The limit is not asserted.</summary>
     public static void Note(string what, TimeSpan value, string limit) =>
         Note(what, string.Create(CultureInfo.InvariantCulture, $"{value.TotalSeconds:0.000} s"), limit);
 
@@ -29,13 +31,15 @@ internal static class Measured
         }
     }
 
-    /// <summary>Copies every log file of the cluster, which is about to be removed.</summary>
+    /// <summary>Copies the log files of a cluster before its directory is deleted.</summary>
     public static void KeepLogs(TestCluster cluster)
     {
         var test = string.Concat((TestContext.Current.Test?.TestDisplayName ?? "test").Split('.')[^1].Take(100));
         var target = Directory.CreateDirectory(Path.Combine(Folder, test.Replace('/', '_'), cluster.Scope)).FullName;
         var logs = Directory.EnumerateFiles(cluster.Folder, "*.log", SearchOption.AllDirectories);
-        foreach (var log in logs.Where(file => new FileInfo(file).Length > 0)) // a pipe would be waited for
+
+        // Skip empty files, because they may be named pipes and reading one would block.
+        foreach (var log in logs.Where(file => new FileInfo(file).Length > 0))
         {
             var name = Path.GetRelativePath(cluster.Folder, log).Replace('/', '-');
             File.Copy(log, Path.Combine(target, name), overwrite: true);

@@ -6,7 +6,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>After a wipe of etcd a stale node leads. Only the node with the newer history has all rows.</summary>
+/// <summary>
+/// After etcd is wiped, a stale node becomes the leader. Only the node with the newer history has all rows.
+/// </summary>
 public class NewerHistoryTests : DataLossTest
 {
     private const string Newer = "newer than the leader";
@@ -65,7 +67,9 @@ public class NewerHistoryTests : DataLossTest
         );
     }
 
-    /// <summary>Starts the only running node, and forces a failover to it if it does not lead by itself.</summary>
+    /// <summary>
+    /// Starts a node while all others are down, and forces a failover to it if it does not become the leader.
+    /// </summary>
     private async Task StartAsLeaderAsync(AgentProcess node)
     {
         node.Start();

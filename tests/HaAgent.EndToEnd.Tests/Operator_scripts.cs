@@ -9,7 +9,10 @@ public class Operator_scripts : ClusterTest
 {
     private static readonly string[] Kinds = ["on_start", "on_stop", "on_restart", "on_reload", "on_role_change"];
 
-    /// <summary>Writes down what it is told. Files beside it name what is to hang once, and what is to be refused.</summary>
+    /// <summary>
+    /// Appends its arguments to <c>SCRIPT.log</c>. It hangs once on the action named in <c>SCRIPT.hang</c>, and fails
+    /// on the action named in <c>SCRIPT.refuse</c>.
+    /// </summary>
     private const string Script = """
         if [ "$1" = "$(cat "$0.hang" 2>/dev/null)" ]; then rm "$0.hang"; sleep 1000; fi
         echo "$1${2:+ $2}" >> "$0.log"
@@ -43,25 +46,30 @@ public class Operator_scripts : ClusterTest
         await HasHeardAsync(first, "on_start primary");
         await Cluster.WaitForReplicasAsync(1, Patience);
 
-        // The script of the old primary hangs: nobody waits for it but what it would be told next.
+        // A callback of the old primary hangs. That delays only its next callback, not the switchover.
         Write(first, ".hang", "on_stop");
         await SwitchOverAsync(first, second);
         await HasHeardAsync(second, "pre_promote");
         await HasHeardAsync(second, "on_role_change primary");
         await HasHeardAsync(first, "before_stop");
-        await HasHeardAsync(first, "on_role_change replica"); // on_stop was killed for its time, not for this
+        await HasHeardAsync(first, "on_role_change replica"); // runs after on_stop has timed out
         Assert.Contains("on_stop primary failed after", File.ReadAllText(first.LogFile), StringComparison.Ordinal);
 
         await Cluster.WaitForReplicasAsync(1, Patience);
 
-        // A script that refuses: the key goes back to the one that gave it away.
+        // If pre_promote fails, the former leader acquires the leader lock again.
         Write(first, ".refuse", "pre_promote");
         await SwitchOverAsync(second, first);
         await HasHeardAsync(first, "pre_promote");
-        foreach (
-            var news in (string[])
-                ["before_stop", "on_stop primary", "on_role_change replica", "pre_promote", "on_role_change primary"]
-        )
+        string[] expectedCalls =
+        [
+            "before_stop",
+            "on_stop primary",
+            "on_role_change replica",
+            "pre_promote",
+            "on_role_change primary",
+        ];
+        foreach (var news in expectedCalls)
         {
             await HasHeardAsync(second, news);
         }
@@ -76,7 +84,7 @@ public class Operator_scripts : ClusterTest
 
     private readonly Dictionary<AgentProcess, int> _read = [];
 
-    private static string ScriptOf(AgentProcess node) => Path.Combine(node.Folder, "told.sh");
+    private static string ScriptOf(AgentProcess node) => Path.Combine(node.Folder, "callback.sh");
 
     private static void Write(AgentProcess node, string suffix, string text)
     {
@@ -109,10 +117,13 @@ public class Operator_scripts : ClusterTest
         );
     }
 
-    /// <summary>Waits for this news, and demands that nothing else came before it since the last, reloads aside.</summary>
+    /// <summary>
+    /// Waits for a call of the script, and asserts that only <c>on_reload</c> calls came between it and the previously
+    /// expected one.
+    /// </summary>
     private async Task HasHeardAsync(AgentProcess node, string news)
     {
-        var heard = await Eventually.YieldsAsync($"{node.Name} has told its script: {news}", Patience, () =>
+        var heard = await Eventually.YieldsAsync($"{node.Name} has called its script with: {news}", Patience, () =>
             Task.FromResult(Heard(node) is var lines && lines.Contains(news) ? lines : null)
         );
         var at = heard.IndexOf(news);
@@ -122,7 +133,7 @@ public class Operator_scripts : ClusterTest
 
     private static void IsReload(string line) => Assert.StartsWith("on_reload", line, StringComparison.Ordinal);
 
-    /// <summary>What came since the last.</summary>
+    /// <summary>Returns the calls after the last expected one.</summary>
     private List<string> Heard(AgentProcess node) =>
         File.Exists(ScriptOf(node) + ".log")
             ? [.. File.ReadAllLines(ScriptOf(node) + ".log").Skip(_read.GetValueOrDefault(node))]

@@ -26,10 +26,10 @@ public class Parameters_of_a_cluster : ClusterTest
         foreach (var node in Cluster.Nodes)
         {
             await AwaitReasonAsync(node, Waiting);
-            await Eventually.HoldsAsync("what needs no restart is in force", Soon, async () =>
+            await Eventually.HoldsAsync("the reloadable parameter is applied", Soon, async () =>
                 await node.QueryAsync("SHOW work_mem") == "9MB"
             );
-            await Eventually.HoldsAsync($"the store says so of {node.Name}", Soon, async () =>
+            await Eventually.HoldsAsync($"the member key of {node.Name} reports the pending restart", Soon, async () =>
                 (await Cluster.ReadStoreAsync($"members/{node.Name}"))?.Value.Contains(
                     $"\"pending_restart_reason\":{Waiting}",
                     StringComparison.Ordinal
@@ -44,33 +44,34 @@ public class Parameters_of_a_cluster : ClusterTest
             StringComparison.Ordinal
         );
 
-        // Lower limits: a standby has to wait for its primary.
+        // A standby can lower max_connections only after its primary has done so.
         await RestartAsync(replica);
         Assert.Equal("100", await replica.QueryAsync("SHOW max_connections"));
         await AwaitReasonAsync(replica, Waiting);
         await RestartAsync(primary);
         Assert.Equal("60", await primary.QueryAsync("SHOW max_connections"));
-        await AwaitReasonAsync(primary, null);
+        await AwaitReasonAsync(primary, reason: null);
         await TestCluster.WaitUntilCaughtUpAsync(primary, [replica], Patience);
         await RestartAsync(replica);
         Assert.Equal("60", await replica.QueryAsync("SHOW max_connections"));
-        await AwaitReasonAsync(replica, null);
+        await AwaitReasonAsync(replica, reason: null);
 
-        // Higher ones: it stops over what it is too small for, and comes back large enough.
+        // If the primary raises max_connections, the standby cannot continue recovery and must restart with the new
+        // value.
         await ChangeAsync(primary, new() { ["max_connections"] = 150 });
         await AwaitReasonAsync(primary, """{"max_connections":{"old_value":"60","new_value":"150"}}""");
         await RestartAsync(primary);
-        await Eventually.HoldsAsync("the replica has grown with its primary", Patience, async () =>
+        await Eventually.HoldsAsync("the replica has the primary's max_connections", Patience, async () =>
             await replica.QueryAsync("SHOW max_connections") == "150"
         );
         await Cluster.WaitForReplicasAsync(1, Patience);
-        await AwaitReasonAsync(replica, null);
+        await AwaitReasonAsync(replica, reason: null);
 
-        // What an agent has written before it was killed, the next one tells the server.
+        // A new agent reloads PostgreSQL, because the killed agent may have written files without reloading.
         var told = await replica.QueryAsync("SELECT pg_conf_load_time()::text");
         await replica.KillAgentAsync();
         replica.Start();
-        await Eventually.HoldsAsync("the server was told", Patience, async () =>
+        await Eventually.HoldsAsync("the server has reloaded its configuration", Patience, async () =>
             await replica.QueryAsync("SELECT pg_conf_load_time()::text") is { } now && now != told
         );
         await AssertOneWriterAtMostAsync();
@@ -93,7 +94,7 @@ public class Parameters_of_a_cluster : ClusterTest
     }
 
     private static Task AwaitReasonAsync(AgentProcess node, string? reason) =>
-        Eventually.HoldsAsync($"{node.Name} waits for {reason ?? "nothing"}", Soon, async () =>
+        Eventually.HoldsAsync($"{node.Name} has the pending restart reason {reason ?? "null"}", Soon, async () =>
             await node.Rest.StatusAsync() is { } status && status["pending_restart_reason"]?.ToJsonString() == reason
         );
 }

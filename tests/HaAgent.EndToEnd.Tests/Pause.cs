@@ -7,7 +7,7 @@ namespace HaAgent.EndToEnd.Tests;
 
 public class Pause : ClusterTest
 {
-    /// <summary>Agents that look often: whatever one does wrong under pause, it does soon.</summary>
+    /// <summary>A short <c>loop_wait</c>, so that a wrong action during the pause would happen quickly.</summary>
     private static readonly ClusterOptions Watchful = new() { LoopWaitSeconds = 1 };
 
     [Fact]
@@ -18,16 +18,16 @@ public class Pause : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
         await CtlAsync("pause", "--wait");
 
-        // The operator stops the primary: nobody may start it, and nobody may take its place.
+        // The operator stops the primary. The agents must neither start it nor promote a replica.
         await leader.PgCtlAsync("stop", "--mode=fast");
         var rows = writer.Acknowledged.Count;
-        await Eventually.HoldsAsync("the agent gives the key away, for its server does not run", Soon, async () =>
+        await Eventually.HoldsAsync("the agent releases the leader lock of its stopped server", Soon, async () =>
             await Cluster.ReadStoreAsync("leader") is null
         );
         await Cluster.WaitForCyclesAsync(3, Patience);
         Assert.Empty(await Cluster.WritableAsync());
         Assert.Null(leader.PostmasterPid());
-        Assert.Equal(rows, writer.Acknowledged.Count); // nor at any moment between
+        Assert.Equal(rows, writer.Acknowledged.Count); // no node was writable in the meantime
 
         await leader.PgCtlAsync("start", $"--log={Path.Combine(leader.Folder, "by-hand.log")}");
         await Cluster.WaitForLeaderAsync(leader, Patience);
@@ -55,7 +55,7 @@ public class Pause : ClusterTest
         await Cluster.Store.KillAllAsync();
         foreach (var replica in Cluster.Nodes.Where(n => n != leader))
         {
-            await Eventually.HoldsAsync($"{replica.Name} knows that the store is gone", Patience, async () =>
+            await Eventually.HoldsAsync($"{replica.Name} reports that the DCS is unavailable", Patience, async () =>
                 await replica.ReasonAsync() == "PAUSE: DCS is not accessible"
             );
         }
@@ -75,7 +75,7 @@ public class Pause : ClusterTest
     [Fact]
     public async Task Lets_a_replica_be_promoted_by_hand_and_resume_leaves_the_holder_of_the_lock_and_its_rows()
     {
-        // No witness: two servers that accept writes are what the operator makes here.
+        // The witness is disabled, because the operator creates a second primary on purpose.
         var leader = await StartAsync(Watchful with { Witness = false });
         var (promoted, other) = (Cluster.Nodes.First(n => n != leader), Cluster.Nodes.Last(n => n != leader));
         await leader.QueryAsync($"INSERT INTO {WriterClient.Table} VALUES (1)");
@@ -96,7 +96,8 @@ public class Pause : ClusterTest
         Assert.Equal("PAUSE: continue to run as primary without lock", await promoted.ReasonAsync());
         Assert.Contains("Maintenance mode: on", (await CtlAsync("list")).Out, StringComparison.Ordinal);
         Assert.Equal(("Leader", "running", 1), await ListedAsync(leader));
-        Assert.Equal(("Replica", "running", 2), await ListedAsync(promoted)); // not "streaming", and a timeline of its own
+        // The promoted node no longer streams and is on a new timeline.
+        Assert.Equal(("Replica", "running", 2), await ListedAsync(promoted));
         Assert.Equal(("Replica", "streaming", 1), await ListedAsync(other));
 
         await CtlAsync("resume", "--wait");

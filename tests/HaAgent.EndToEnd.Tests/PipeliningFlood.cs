@@ -20,6 +20,7 @@ internal sealed class PipeliningFlood : IAsyncDisposable
     private volatile bool _isStopped;
     private int _connects;
 
+    /// <summary>Connects the clients and starts sending.</summary>
     /// <param name="addresses">The number of source addresses, all in 127.1.0.0/16.</param>
     public PipeliningFlood(int port, int connections, int addresses)
     {
@@ -74,7 +75,8 @@ internal sealed class PipeliningFlood : IAsyncDisposable
         const int bindAddressNoPort = 24; // linux/in.h
         var host = 1 + (index % _addresses);
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        socket.SendBufferSize = socket.ReceiveBufferSize = 32 << 10; // the clients share the kernel with the server
+        // saves kernel memory, which the server shares
+        socket.SendBufferSize = socket.ReceiveBufferSize = 32 << 10;
         socket.SetRawSocketOption((int)SocketOptionLevel.IP, bindAddressNoPort, BitConverter.GetBytes(1));
         socket.Bind(new IPEndPoint(new IPAddress([127, 1, (byte)(host >> 8), (byte)host]), 0));
         socket.Connect(_server);

@@ -6,7 +6,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A cluster that begins from a backup, and whose replica is made by the operator's program.</summary>
+/// <summary>Tests custom bootstrap methods and custom replica creation methods.</summary>
 public sealed class Programs_that_make_data_directories : ClusterTest
 {
     [Fact]
@@ -33,7 +33,8 @@ public sealed class Programs_that_make_data_directories : ClusterTest
                         ["restore"] = new JsonObject
                         {
                             ["command"] = Program(folder, "restore", $"""cp -a {ShellText.Quote(backup)}/. "$to" """),
-                            ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" }, // so it ends with the WAL that is there
+                            // Without an archive, recovery ends with the WAL in the backup.
+                            ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" },
                         },
                     },
                     ["postgresql"] = new JsonObject
@@ -59,7 +60,8 @@ public sealed class Programs_that_make_data_directories : ClusterTest
             Assert.Equal("precious", await node.QueryAsync("SELECT what FROM goods"));
         }
 
-        Assert.Equal(2, (int?)(await leader.Rest.StatusAsync())?["timeline"]); // the restored one has begun its own
+        // the restore started a new timeline
+        Assert.Equal(2, (int?)(await leader.Rest.StatusAsync())?["timeline"]);
         Assert.True(File.Exists(folder.File("copy.done")));
         await AssertWritableAsync(leader.Name);
         await AssertOneWriterAtMostAsync();
@@ -79,7 +81,7 @@ public sealed class Programs_that_make_data_directories : ClusterTest
             }
         );
         a.Start();
-        await Eventually.HoldsAsync("a has given up", Patience, () => !a.IsRunning);
+        await Eventually.HoldsAsync("the agent of a has exited", Patience, () => !a.IsRunning);
         Assert.Contains("/bin/false", await File.ReadAllTextAsync(a.LogFile), StringComparison.Ordinal);
         Assert.Null(await Cluster.ReadStoreAsync("initialize"));
 
@@ -87,7 +89,7 @@ public sealed class Programs_that_make_data_directories : ClusterTest
         b.Start();
         await Cluster.WaitForLeaderAsync(b, Patience);
         c.Start();
-        await Eventually.HoldsAsync("c has told the others that it streams", Patience, async () =>
+        await Eventually.HoldsAsync("the member key of c shows that it streams", Patience, async () =>
             (await Cluster.ReadStoreAsync("members/c"))?.Value.Contains("streaming", StringComparison.Ordinal) == true
         );
         await File.WriteAllTextAsync(Path.Combine(c.DataDirectory, "from c"), "");
@@ -125,7 +127,7 @@ public sealed class Programs_that_make_data_directories : ClusterTest
         await Cluster.WaitForLeaderAsync(Patience);
         Cluster["b"].Start();
 
-        await Eventually.HoldsAsync("the list tells it", Patience, async () =>
+        await Eventually.HoldsAsync("haagentctl list shows the progress", Patience, async () =>
             (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(
                 "b: is being copied, 7 MB are there",
                 StringComparison.Ordinal
@@ -154,7 +156,12 @@ public sealed class Programs_that_make_data_directories : ClusterTest
             $"""
             #!/bin/sh -e
             PATH={ShellText.Quote(PostgresInstallation.BinDirectory)}:$PATH
-            for word; do case $word in --datadir=*) to=$(echo "$word" | cut -d= -f2-) ;; --connstring=*) from=$(echo "$word" | cut -d= -f2-) ;; esac; done
+            for argument; do
+              case $argument in
+                --datadir=*) to=$(echo "$argument" | cut -d= -f2-) ;;
+                --connstring=*) from=$(echo "$argument" | cut -d= -f2-) ;;
+              esac
+            done
             {script}
             touch "$0.done"
             """

@@ -22,7 +22,8 @@ public class PromoteClusterTests : ClusterTest
         await source.LoseHostAsync();
         await AssertRefusedAsync(west, "a loss cannot be ruled out");
 
-        // The source first starts in recovery. It already sends the rows then, but would write no shutdown checkpoint.
+        // The source first starts in recovery. It sends the rows in that state, but would not write a shutdown
+        // checkpoint, so wait until it is a primary.
         source.Start();
         await Eventually.HoldsAsync("the source is primary again", Patience, () => source.IsWritableAsync());
         await source.QueryAsync("CREATE TABLE restarted ()");

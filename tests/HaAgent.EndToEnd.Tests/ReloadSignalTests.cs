@@ -33,7 +33,7 @@ public class ReloadSignalTests : ClusterTest
         Assert.True(leader.Agent.Send(Signal.Hangup));
         Cluster.Store.Members[0].Thaw();
 
-        await Eventually.HoldsAsync("the new work_mem is in force", Patience, async () =>
+        await Eventually.HoldsAsync("the new work_mem is applied", Patience, async () =>
             await leader.QueryAsync("SHOW work_mem") == "9MB"
         );
         await Task.WhenAll(requests);

@@ -14,11 +14,11 @@ public class Renewals : ClusterTest
     {
         CanBeHeld = true,
 
-        // A short queue, so that a log that nobody reads is full within a moment.
+        // A short queue overflows soon after the reader of the log is suspended.
         MoreLocal = new JsonObject { ["log"] = new JsonObject { ["max_queue_size"] = 1 } },
     };
 
-    /// <summary><c>build.sh soak</c> takes ten minutes; every other run a moment.</summary>
+    /// <summary>The duration of the test: ten minutes in <c>./build.sh soak</c>, otherwise 25 s.</summary>
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(
         int.Parse(
             Environment.GetEnvironmentVariable("HAAGENT_SOAK_SECONDS") is { Length: > 0 } given ? given : "25",
@@ -30,7 +30,7 @@ public class Renewals : ClusterTest
     public async Task Come_on_time_while_PostgreSQL_the_log_the_thread_pool_the_machine_and_clients_hold_up_the_agent()
     {
         var leader = await StartAsync(Options);
-        var key = await Cluster.ReadStoreAsync("leader") ?? throw new InvalidOperationException("Nobody leads.");
+        var key = await Cluster.LeaderKeyAsync();
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
 
@@ -49,7 +49,7 @@ public class Renewals : ClusterTest
             Assert.Equal(key, await Cluster.ReadStoreAsync("leader"));
         }
 
-        await Eventually.HoldsAsync("the log tells what was lost of it", Patience, () =>
+        await Eventually.HoldsAsync("the log reports the dropped records", Patience, () =>
             leader.LastLog(200).Contains("QueueHandler has lost", StringComparison.Ordinal)
         );
         await Cluster.WaitForLeaderAsync(leader, Patience);
@@ -67,22 +67,18 @@ public class Renewals : ClusterTest
         var answers = ScrapedHistogram.Read(metrics, "haagent_lease_renewal_answer_seconds");
         var fewest = (long)(Duration.TotalSeconds / (Options.LoopWaitSeconds + 1));
 
-        // Of a second's lateness, and of the whole seconds that etcd tells.
+        // Allow one second for a late renewal, and one because etcd rounds the remaining TTL down.
         var least = TimeSpan.FromSeconds(Options.TtlSeconds - Options.LoopWaitSeconds - 1 - 1);
         var lost = Metric(metrics, "haagent_log_records_lost_total");
+        Measured.Note($"delay of lease renewals over {Duration.TotalSeconds:0} s", delays.ToString(), "none above 1 s");
+        Measured.Note("longest delay of a lease renewal", Metric(metrics, "haagent_lease_stall_seconds") + " s", "1 s");
+        Measured.Note("response time of lease renewals", answers.ToString(), "none; depends on etcd");
         Measured.Note(
-            $"renewals over {Duration.TotalSeconds:0} s, sent after due",
-            delays.ToString(),
-            "none above 1 s"
-        );
-        Measured.Note("renewals, latest sent after due", Metric(metrics, "haagent_lease_stall_seconds") + " s", "1 s");
-        Measured.Note("renewals, answered after sent", answers.ToString(), "none: the store's part");
-        Measured.Note(
-            $"lease left by etcd's count, in {left.Count} looks",
+            $"remaining TTL according to etcd, in {left.Count} polls",
             Distribution(left),
             $"at least {least.TotalSeconds:0} s"
         );
-        Measured.Note("log records lost to the blocked log", lost, "none");
+        Measured.Note("log records dropped while the log was blocked", lost, "none");
 
         Assert.Equal(0, delays.Above(1));
         Assert.InRange(delays.Count, fewest, long.MaxValue);
@@ -90,13 +86,13 @@ public class Renewals : ClusterTest
         Assert.NotEqual("0", lost);
     }
 
-    /// <summary>In whole seconds, how often each.</summary>
+    /// <summary>Formats how often each remaining TTL was seen.</summary>
     private static string Distribution(IEnumerable<TimeSpan> left) =>
         string.Join(
             ", ",
             left.CountBy(span => span.TotalSeconds)
                 .OrderBy(entry => entry.Key)
-                .Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Value} of {entry.Key:0} s"))
+                .Select(entry => string.Create(CultureInfo.InvariantCulture, $"{entry.Value} x {entry.Key:0} s"))
         );
 
     private static string Metric(string metrics, string name) =>

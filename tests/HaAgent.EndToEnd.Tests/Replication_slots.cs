@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -6,7 +7,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A slot that nobody moves fills the disk; one that holds back VACUUM bloats every table of the cluster.</summary>
+/// <summary>
+/// A slot that is never advanced fills the disk, and a slot with an old <c>xmin</c> bloats every table of the cluster.
+/// </summary>
 public class Replication_slots : ClusterTest
 {
     private static readonly ClusterOptions Options = new()
@@ -26,7 +29,7 @@ public class Replication_slots : ClusterTest
         var old = await StartAsync(Options);
         await Cluster.WaitForReplicasAsync(2, Patience);
         await old.QueryAsync("SELECT pg_logical_emit_message(true, '', '')");
-        await Eventually.HoldsAsync("the replicas hold back VACUUM", Patience, async () =>
+        await Eventually.HoldsAsync("the slots of the replicas have an xmin", Patience, async () =>
             await CountAsync(old, "xmin IS NOT NULL") == 2
         );
 
@@ -34,7 +37,7 @@ public class Replication_slots : ClusterTest
         Assert.True(answer.Code == 200, answer.Body);
         var leader = await Cluster.WaitForLeaderAsync(Soon, otherThan: old);
         await Cluster.WaitForReplicasAsync(2, Patience);
-        await Eventually.HoldsAsync($"{old.Name} has slots that hold back no VACUUM", Patience, async () =>
+        await Eventually.HoldsAsync($"the slots on {old.Name} have no xmin", Patience, async () =>
             await CountAsync(old, "xmin IS NULL") == 2
         );
 
@@ -70,7 +73,7 @@ public class Replication_slots : ClusterTest
 
         await leader.QueryAsync("CREATE TABLE written AS SELECT generate_series(1, 100000)");
         var end = await leader.QueryAsync("SELECT pg_current_wal_flush_lsn()");
-        await Eventually.HoldsAsync($"{leader.Name} keeps none of it for {cascading.Name}", Patience, async () =>
+        await Eventually.HoldsAsync($"{leader.Name} has advanced the slot of {cascading.Name}", Patience, async () =>
             await CountAsync(leader, $"slot_name = '{cascading.Name}' AND restart_lsn >= '{end}' AND xmin IS NULL") == 1
         );
         Assert.Equal("streaming", (string?)(await cascading.PublishedAsync())["replication_state"]);
@@ -80,7 +83,7 @@ public class Replication_slots : ClusterTest
     public async Task Asked_for_by_the_operator_are_there_and_others_go()
     {
         var leader = await StartAsync(
-            new()
+            new ClusterOptions
             {
                 Witness = false,
                 LoopWaitSeconds = 1,
@@ -90,7 +93,8 @@ public class Replication_slots : ClusterTest
                     {
                         ["archive"] = new JsonObject { ["type"] = "physical" },
                         ["reports"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
-                        ["c"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" }, // as the member is called
+                        // This name conflicts with the slot of the member c.
+                        ["c"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
                     },
                     ["ignore_slots"] = new JsonArray(new JsonObject { ["name"] = "by_hand" }),
                     ["postgresql"] = new JsonObject
@@ -103,15 +107,15 @@ public class Replication_slots : ClusterTest
         await Cluster.WaitForReplicasAsync(2, Patience);
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"{node.Name} has a slot archive", Patience, async () =>
+            await Eventually.HoldsAsync($"{node.Name} has the slot 'archive'", Patience, async () =>
                 await CountAsync(node, "slot_name = 'archive' AND restart_lsn IS NOT NULL") == 1
             );
         }
 
-        await Eventually.HoldsAsync("the leader has a slot reports", Patience, async () =>
+        await Eventually.HoldsAsync("the leader has the slot 'reports'", Patience, async () =>
             await CountAsync(leader, "slot_name = 'reports' AND plugin = 'pgoutput'") == 1
         );
-        await Eventually.HoldsAsync("the others are told where both stand", Patience, async () =>
+        await Eventually.HoldsAsync("/status has the positions of both slots", Patience, async () =>
             JsonNode.Parse((await Cluster.ReadStoreAsync("status"))?.Value ?? "{}")!["slots"] is JsonObject told
             && told.ContainsKey("reports")
             && told.ContainsKey("archive")
@@ -119,6 +123,13 @@ public class Replication_slots : ClusterTest
         Assert.Equal(0, await CountAsync(leader, "slot_name = 'c' AND plugin IS NOT NULL"));
         await ListSaysAsync(leader, "the logical slot c is not made");
 
+        await AssertUnknownSlotsAreDroppedAsync(leader);
+        await AssertInvalidatedSlotsAreRecreatedAsync(leader);
+        await AssertMissingPluginIsReportedAsync(leader);
+    }
+
+    private static async Task AssertUnknownSlotsAreDroppedAsync(AgentProcess leader)
+    {
         var keptByPostgres = PostgresInstallation.Major >= 17;
         if (keptByPostgres)
         {
@@ -131,13 +142,16 @@ public class Replication_slots : ClusterTest
             "SELECT pg_create_physical_replication_slot('by_hand', true), pg_create_physical_replication_slot('forgotten', true)"
         );
         await leader.QueryAsync("SELECT pg_create_logical_replication_slot('forgotten_too', 'pgoutput')");
-        await Eventually.HoldsAsync("what nobody asked for is dropped", Patience, async () =>
+        await Eventually.HoldsAsync("the unknown slots are dropped", Patience, async () =>
             await CountAsync(leader, "slot_name LIKE 'forgotten%'") == 0
         );
         Assert.Equal(1, await CountAsync(leader, "slot_name = 'by_hand'"));
         Assert.Equal(keptByPostgres ? 1 : 0, await CountAsync(leader, "slot_name = 'native'"));
+    }
 
-        // Nobody reads them, and PostgreSQL is told to keep little: it takes their WAL away.
+    private async Task AssertInvalidatedSlotsAreRecreatedAsync(AgentProcess leader)
+    {
+        // The permanent slots have no consumer, so a low max_slot_wal_keep_size invalidates them.
         await leader.QueryAsync("ALTER SYSTEM SET max_slot_wal_keep_size = '1MB'");
         await leader.QueryAsync("SELECT pg_reload_conf()");
         var before = await leader.QueryAsync("SELECT pg_current_wal_lsn()");
@@ -149,18 +163,21 @@ public class Replication_slots : ClusterTest
 
         var written = await leader.QueryAsync("SELECT pg_current_wal_lsn()");
         await Eventually.HoldsAsync(
-            "the slots of the replicas have moved on, or it would take their WAL away too",
+            "the slots of the replicas have advanced, so that the checkpoint will not invalidate them",
             Patience,
             async () => await CountAsync(leader, $"active AND restart_lsn >= '{written}'") == Cluster.Nodes.Count - 1
         );
         await leader.QueryAsync("CHECKPOINT");
-        await Eventually.HoldsAsync("both are made anew", Patience, async () =>
+        await Eventually.HoldsAsync("both permanent slots are recreated", Patience, async () =>
             await CountAsync(
                 leader,
                 $"slot_name IN ('archive', 'reports') AND wal_status <> 'lost' AND restart_lsn > '{before}'"
             ) == 2
         );
+    }
 
+    private async Task AssertMissingPluginIsReportedAsync(AgentProcess leader)
+    {
         var asked = await leader.Rest.PatchConfigAsync(
             new()
             {
@@ -186,6 +203,6 @@ public class Replication_slots : ClusterTest
     private static async Task<int> CountAsync(AgentProcess node, string which) =>
         int.Parse(
             await node.QueryAsync($"SELECT count(*) FROM pg_replication_slots WHERE {which}") ?? "-1",
-            System.Globalization.CultureInfo.InvariantCulture
+            CultureInfo.InvariantCulture
         );
 }

@@ -7,6 +7,7 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
+/// <summary>Floods the REST API with clients that send requests but never read the responses.</summary>
 /// <remarks><c>HAAGENT_FLOOD_SECONDS</c> and <c>HAAGENT_FLOOD_ADDRESSES</c> change the flood for experiments.</remarks>
 [Collection(nameof(Undisturbed))]
 public class RestFloodTests : ClusterTest
@@ -19,7 +20,9 @@ public class RestFloodTests : ClusterTest
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(ReadVariable("HAAGENT_FLOOD_SECONDS", 60));
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The shortest times that apply at once. Shorter ones take 200 s to come into force.</summary>
+    /// <summary>
+    /// The shortest timing settings that apply immediately. Shorter ones take effect only after 200 s.
+    /// </summary>
     private static readonly ClusterOptions Options = new()
     {
         Nodes = 1,
@@ -47,7 +50,7 @@ public class RestFloodTests : ClusterTest
         var limit = AgentBinaries.AreNative ? NativeLimitMegabytes : idle + ManagedGrowthLimitMegabytes;
         var leaseLimit = TimeSpan.FromSeconds(Options.TtlSeconds - Options.LoopWaitSeconds - 2); // etcd rounds down
         Measured.Note("flood, resident memory", $"{idle} MB before, {peak} MB at the peak", $"{limit} MB");
-        Measured.Note("flood, least lease left", leastLease, $"at least {leaseLimit.TotalSeconds:0} s");
+        Measured.Note("flood, minimum remaining TTL", leastLease, $"at least {leaseLimit.TotalSeconds:0} s");
         NoteHealthChecks();
         AssertRenewalsOnTime(before, (await leader.Rest.GetAsync("/metrics")).Body);
         Assert.InRange(leastLease, leaseLimit, TimeSpan.MaxValue);
@@ -59,7 +62,9 @@ public class RestFloodTests : ClusterTest
 
         // The code that has served the flood stays resident, and the managed build has compiled it too.
         var afterLimit = idle + (AgentBinaries.AreNative ? 10 : 40);
-        await Eventually.HoldsAsync("the memory to be returned", Soon, () => Megabytes(leader, "VmRSS") <= afterLimit);
+        await Eventually.HoldsAsync("the agent has released the memory", Soon, () =>
+            Megabytes(leader, "VmRSS") <= afterLimit
+        );
         Measured.Note("flood, resident memory afterwards", $"{Megabytes(leader, "VmRSS")} MB", $"{afterLimit} MB");
     }
 
@@ -68,8 +73,8 @@ public class RestFloodTests : ClusterTest
         const string delay = "haagent_lease_renewal_delay_seconds";
         const string answer = "haagent_lease_renewal_answer_seconds";
         var (delays, answers) = (ScrapedHistogram.Read(after, delay), ScrapedHistogram.Read(after, answer));
-        Measured.Note("flood, renewals sent after due", delays.ToString(), "none above 1 s");
-        Measured.Note("flood, renewals answered after sent", answers.ToString(), "none above 1 s");
+        Measured.Note("flood, delay of lease renewals", delays.ToString(), "none above 1 s");
+        Measured.Note("flood, response time of lease renewals", answers.ToString(), "none above 1 s");
 
         Assert.Equal(ScrapedHistogram.Read(before, delay).Above(1), delays.Above(1));
         Assert.Equal(ScrapedHistogram.Read(before, answer).Above(1), answers.Above(1));
@@ -77,6 +82,7 @@ public class RestFloodTests : ClusterTest
         Assert.InRange(renewals, (long)Duration.TotalSeconds / (Options.LoopWaitSeconds + 1), long.MaxValue);
     }
 
+    /// <summary>Reads a memory size of the agent.</summary>
     /// <param name="field">A field of <c>/proc/PID/status</c>.</param>
     private static long Megabytes(AgentProcess node, string field)
     {
@@ -88,7 +94,7 @@ public class RestFloodTests : ClusterTest
     private static int ReadVariable(string name, int fallback) =>
         Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : fallback;
 
-    /// <summary>Asks as HAProxy does, on a new connection from 127.0.0.1.</summary>
+    /// <summary>Sends a health check as HAProxy does, on a new connection from 127.0.0.1.</summary>
     private static async Task<bool> IsPrimaryAsync(int port)
     {
         using var timeout = new CancellationTokenSource(CheckTimeout);
@@ -107,7 +113,8 @@ public class RestFloodTests : ClusterTest
         }
     }
 
-    /// <returns>The least time that the lease had left.</returns>
+    /// <summary>Runs the flood under CPU load while sending health checks.</summary>
+    /// <returns>The lowest remaining TTL of the lease during the flood.</returns>
     private async Task<TimeSpan> FloodAsync(AgentProcess leader, Func<Task<TimeSpan>> leaseLeft)
     {
         var port = leader.Configuration.RestPort;

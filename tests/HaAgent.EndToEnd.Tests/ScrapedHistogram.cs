@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A histogram of seconds as <c>/metrics</c> tells it.</summary>
-/// <param name="Buckets">Upper bound, and how many are at most that; the last has no bound.</param>
+/// <summary>A Prometheus histogram of durations in seconds, parsed from <c>/metrics</c>.</summary>
+/// <param name="Buckets">The upper bound and the cumulative count of each bucket. The last bound is infinity.</param>
 internal sealed partial record ScrapedHistogram(IReadOnlyList<(double UpTo, long Count)> Buckets)
 {
     public long Count => Buckets[^1].Count;
@@ -17,14 +17,16 @@ internal sealed partial record ScrapedHistogram(IReadOnlyList<(double UpTo, long
             .Select(line => (Bound(line.Groups["le"].Value), Number(line.Groups["count"].Value)))
             .ToList();
         return buckets.Count > 0
-            ? new(buckets)
+            ? new ScrapedHistogram(buckets)
             : throw new InvalidOperationException($"There is no histogram {name} in:\n{metrics}");
     }
 
-    /// <summary>How many took longer; the bound must be one of the histogram's.</summary>
+    /// <summary>
+    /// Returns the number of observations above <paramref name="seconds"/>, which must be the bound of a bucket.
+    /// </summary>
     public long Above(double seconds) => Count - Buckets.Single(bucket => bucket.UpTo == seconds).Count;
 
-    /// <summary>Each class by itself, empty ones left out.</summary>
+    /// <summary>Formats the non-cumulative count of each bucket that is not empty.</summary>
     public override string ToString()
     {
         var below = (UpTo: 0.0, Count: 0L);
@@ -41,7 +43,7 @@ internal sealed partial record ScrapedHistogram(IReadOnlyList<(double UpTo, long
                         )
                         : string.Create(
                             CultureInfo.InvariantCulture,
-                            $"{bucket.Count - below.Count} to {bucket.UpTo * 1000:0.#} ms"
+                            $"{bucket.Count - below.Count} up to {bucket.UpTo * 1000:0.#} ms"
                         )
                 );
             }
@@ -49,7 +51,7 @@ internal sealed partial record ScrapedHistogram(IReadOnlyList<(double UpTo, long
             below = bucket;
         }
 
-        return $"{Count} in all: {string.Join(", ", classes)}";
+        return $"{Count} in total: {string.Join(", ", classes)}";
     }
 
     private static double Bound(string le) =>

@@ -4,10 +4,8 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>
-/// Times below the peers' minimums. That they come into force takes ten times 20 s and is tested in virtual time
-/// (<c>A_cluster_with_short_times</c>); here, what real agents say to each other in a real store.
-/// </summary>
+/// <summary>Tests what real agents publish and log if the timing settings are below Patroni's minimums.</summary>
+/// <remarks>Such settings take effect only after 200 s, so the simulator tests that step in virtual time.</remarks>
 public class Short_times : ClusterTest
 {
     [Fact]
@@ -29,7 +27,8 @@ public class Short_times : ClusterTest
             Assert.Null(record["haagent"]!["ttl"]);
         }
 
-        // Nobody has seen for 200 s that all can: until then the leader's lease is one that every peer could have.
+        // The short TTL applies only after all members have supported it for 200 s. Until then, the leader uses a TTL
+        // that Patroni also accepts.
         Assert.Contains(
             "ttl=5, loop_wait=1, retry_timeout=1 comes into force when",
             leader.LastLog(1000),
@@ -44,7 +43,7 @@ public class Short_times : ClusterTest
         );
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"{node.Name} names the member", Soon, () =>
+            await Eventually.HoldsAsync($"the log of {node.Name} names the member", Soon, () =>
                 Notices(node.LastLog(1000)).Length > 0
             );
         }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -5,10 +6,14 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Leads one cluster through the rows of the matrix; each method returns the node that the row is about.</summary>
+/// <summary>
+/// Drives one cluster through the states of the health check matrix. Each public method returns the node whose health
+/// checks are to be tested.
+/// </summary>
 /// <remarks>
-/// They are called in the order in which they stand, some twice in a row. What would pass too quickly is held up by SIGSTOP, and let go by
-/// the next. Each waits for what makes the situation, never for the answers that the matrix is about.
+/// The methods must be called in the order of their declaration, and some are called repeatedly. A short-lived state is
+/// prolonged with SIGSTOP, and the next method resumes the process. The methods wait for the state itself, never for
+/// the health checks under test.
 /// </remarks>
 internal sealed class Situations(TestCluster cluster) : IDisposable
 {
@@ -25,7 +30,9 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
             RetryTimeoutSeconds = 3,
         };
 
-    /// <summary>The store answers, or has done so not too long ago.</summary>
+    /// <summary>
+    /// Whether the agents have a cluster view, that is, whether they have read the DCS within the last TTL.
+    /// </summary>
     public bool IsClusterKnown { get; private set; } = true;
 
     private AgentProcess A => cluster.Nodes[0];
@@ -72,13 +79,14 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         LetGo();
         await cluster.WaitForReplicasAsync(2, Patience);
 
-        // The leader knew first that it streams. And each base backup ends with a new WAL file: for a moment a copy is far behind, also when it has replayed all that it has.
+        // The leader sees the replica streaming before the replica reports it. Each base backup also ends with a WAL
+        // switch, so a new replica briefly lags even after it has replayed everything that it has received.
         await TestCluster.WaitUntilCaughtUpAsync(A, [B, C], Patience);
         var written = long.Parse(
             await A.QueryAsync("SELECT (pg_current_wal_flush_lsn() - '0/0')::int8") ?? "",
-            System.Globalization.CultureInfo.InvariantCulture
+            CultureInfo.InvariantCulture
         );
-        return await WhenAsync(B, "says that it streams, and has caught up", p =>
+        return await WhenAsync(B, "reports that it streams and has caught up", p =>
             Is(p, "replication_state", "streaming") && (long?)p["xlog"]?["replayed_location"] >= written
         );
     }
@@ -105,7 +113,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     public async Task<AgentProcess> WithNoStream()
     {
         Tag(C, new() { ["nostream"] = true });
-        return await WhenAsync(C, "runs and follows nobody", p =>
+        return await WhenAsync(C, "runs without streaming", p =>
             Is(p, "state", "running") && p["replication_state"] is null && (bool?)p["tags"]?["nostream"] == true
         );
     }
@@ -124,10 +132,9 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         if (await B.QueryAsync("SELECT pg_is_wal_replay_paused()") == "f")
         {
             await B.QueryAsync("SELECT pg_wal_replay_pause()");
-            await A.QueryAsync("SELECT pg_logical_emit_message(true, '', '')"); // or there may be nothing to end the file after
-            await A.QueryAsync("SELECT pg_switch_wal()");
+            await WalSegments.SwitchAsync(A);
             await A.QueryAsync("SELECT pg_logical_emit_message(true, '', '')");
-            await cluster.WaitForCyclesAsync(2, Patience); // no upkeep takes it back
+            await cluster.WaitForCyclesAsync(2, Patience); // the agent must not resume the replay
         }
 
         return await WhenAsync(B, "is behind by more than a mebibyte", p =>
@@ -135,16 +142,20 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         );
     }
 
-    /// <summary>The leader chooses which one it is.</summary>
+    /// <summary>Returns the replica that the leader has chosen as the synchronous standby.</summary>
     public async Task<AgentProcess> Synchronous()
     {
         await B.QueryAsync("SELECT pg_wal_replay_resume()");
         await ChangeConfigAsync(new() { ["synchronous_mode"] = true });
-        return await Eventually.YieldsAsync("a replica is synchronous, and has caught up", Patience, async () =>
-            IsSynchronous(await B.PublishedAsync()) ? B
-            : IsSynchronous(await C.PublishedAsync()) ? C
-            : null
-        );
+        return await Eventually.YieldsAsync("a replica is synchronous and has caught up", Patience, async () =>
+        {
+            if (IsSynchronous(await B.PublishedAsync()))
+            {
+                return B;
+            }
+
+            return IsSynchronous(await C.PublishedAsync()) ? C : null;
+        });
 
         static bool IsSynchronous(JsonObject published) =>
             (bool?)published["sync_standby"] == true && HasCaughtUp(published);
@@ -160,12 +171,14 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     {
         await ChangeConfigAsync(new() { ["synchronous_mode"] = null });
         await WhenAsync(B, "is asynchronous", p => p["quorum_standby"] is null);
-        Hold(A.PostmasterPid()!.Value); // it runs
+        Hold(A.PostmasterPid()!.Value);
         await cluster.WaitForCyclesAsync(2, Patience);
         return A;
     }
 
-    /// <summary>It cannot connect to the primary again, whose postmaster hangs.</summary>
+    /// <summary>
+    /// Terminates the WAL receiver, which cannot reconnect because the primary's postmaster is suspended.
+    /// </summary>
     public async Task<AgentProcess> FromTheArchive()
     {
         Processes(B, "walreceiver").ForEach(receiver => LinuxProcesses.Send(receiver.Pid, Signal.Terminate));
@@ -177,20 +190,23 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         LetGo();
         await WhenAsync(B, "streams again", p => Is(p, "replication_state", "streaming"));
         B.PostgresProcesses().ToList().ForEach(process => Hold(process.Pid));
-        return await WhenAsync(B, "does not answer", p => Is(p, "state", "unknown"));
+        return await WhenAsync(B, "reports an unresponsive server", p => Is(p, "state", "unknown"));
     }
 
-    /// <summary>A frozen process keeps the stop waiting.</summary>
+    /// <summary>Starts a restart of the primary and blocks its shutdown with a suspended WAL writer.</summary>
     public async Task<AgentProcess> Restarting()
     {
         LetGo();
-        await cluster.WaitForReplicasAsync(1, Patience); // the other one has noloadbalance
+        await cluster.WaitForReplicasAsync(1, Patience); // the other replica has noloadbalance
         await HoldAsync(A, "walwriter", () => Processes(A, "walwriter"));
         _asked = A.Rest.PostAsync("/restart", []);
         return await WhenAsync(A, "restarts", p => Is(p, "state", "restarting"));
     }
 
-    /// <summary>The new postmaster waits for a file that is a pipe to which nobody writes. The agent reads it only when a server is up.</summary>
+    /// <summary>
+    /// Crashes the primary and blocks the new postmaster by replacing <c>pg_ident.conf</c> with a named pipe. The agent
+    /// does not block, because it reads that file only while the server is running.
+    /// </summary>
     public async Task<AgentProcess> StartingAfterCrash()
     {
         LetGo();
@@ -198,11 +214,16 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         await cluster.WaitForCyclesAsync(2, Patience); // the agent has read the file of the new server
         File.Move(IdentFile, IdentFile + ".kept");
         Fifo.Create(IdentFile);
-        A.PostgresProcesses().ToList().ForEach(process => LinuxProcesses.Send(process.Pid, Signal.Kill)); // once: the next ones are to live
+
+        // Kill only once, because the processes of the restarted server must survive.
+        A.PostgresProcesses().ToList().ForEach(process => LinuxProcesses.Send(process.Pid, Signal.Kill));
         return await WhenAsync(A, "starts", p => Is(p, "state", "starting"));
     }
 
-    /// <summary>The server has said its last word and given up the lock, and waits for a replica that does not listen.</summary>
+    /// <summary>
+    /// Starts a switchover in which the old primary has written its shutdown checkpoint and released the leader lock,
+    /// but still waits for a suspended replica.
+    /// </summary>
     public async Task<AgentProcess> HandingOver()
     {
         using (
@@ -211,17 +232,18 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
             )
         )
         {
-            File.Move(IdentFile + ".kept", IdentFile, overwrite: true); // before the pipe ends, and the server is up
+            // Restore the file before closing the pipe lets the server start.
+            File.Move(IdentFile + ".kept", IdentFile, overwrite: true);
         }
 
         Tag(C, []);
         await cluster.WaitForReplicasAsync(2, Patience);
         await HoldAsync(C, "walreceiver", () => Processes(C, "walreceiver"));
         _asked = A.Rest.PostAsync("/switchover", new() { ["leader"] = A.Name, ["candidate"] = B.Name });
-        await Eventually.HoldsAsync("the lock has changed hands", Patience, async () =>
+        await Eventually.HoldsAsync("the candidate holds the leader lock", Patience, async () =>
             (await cluster.ReadStoreAsync("leader"))?.Value == B.Name
         );
-        return await WhenAsync(A, "ends", p => Is(p, "state", "stopping"));
+        return await WhenAsync(A, "is stopping", p => Is(p, "state", "stopping"));
     }
 
     public async Task<AgentProcess> LeadingWithoutStore()
@@ -230,26 +252,22 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
         await AnsweredAsync($"Successfully switched over to \"{B.Name}\"");
         await cluster.WaitForReplicasAsync(2, Patience);
         await LoseStoreAsync();
-        return await WhenAsync(B, "does not hear the store", HearsNoStore);
+        return await WhenAsync(B, "has lost the DCS", HearsNoStore);
     }
 
     public Task<AgentProcess> StreamingWithoutStore() =>
-        WhenAsync(C, "does not hear the store and streams", p =>
-            HearsNoStore(p) && Is(p, "replication_state", "streaming")
-        );
+        WhenAsync(C, "has lost the DCS and streams", p => HearsNoStore(p) && Is(p, "replication_state", "streaming"));
 
     public Task<AgentProcess> DemotedWithoutStore()
     {
         IsClusterKnown = false;
-        return WhenAsync(B, "runs read-only and knows nothing of the cluster", p =>
+        return WhenAsync(B, "runs read-only and has no cluster view", p =>
             HasNoView(p) && Is(p, "role", "replica") && Is(p, "state", "running")
         );
     }
 
     public Task<AgentProcess> FollowingNobody() =>
-        WhenAsync(C, "streams no more and knows nothing of the cluster", p =>
-            HasNoView(p) && p["replication_state"] is null
-        );
+        WhenAsync(C, "no longer streams and has no cluster view", p => HasNoView(p) && p["replication_state"] is null);
 
     public async Task<AgentProcess> LeadingInPause()
     {
@@ -294,22 +312,21 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     public async Task<AgentProcess> LeadingInPauseWithoutStore()
     {
         await LoseStoreAsync();
-        return await WhenAsync(_leader!, "does not hear the store", HearsNoStore);
+        return await WhenAsync(_leader!, "has lost the DCS", HearsNoStore);
     }
 
-    public Task<AgentProcess> StreamingInPauseWithoutStore() =>
-        WhenAsync(_last!, "does not hear the store", HearsNoStore);
+    public Task<AgentProcess> StreamingInPauseWithoutStore() => WhenAsync(_last!, "has lost the DCS", HearsNoStore);
 
     public async Task<AgentProcess> LeadingInPausePastItsLease()
     {
         IsClusterKnown = false;
         await Eventually.ReachedAsync(_lost, TimeSpan.FromSeconds(Options.TtlSeconds));
-        return await WhenAsync(_leader!, "knows nothing of the cluster", HasNoView);
+        return await WhenAsync(_leader!, "has no cluster view", HasNoView);
     }
 
     public void Dispose() => LetGo();
 
-    // Who is who since the pause.
+    // The roles of the nodes at the start of the pause.
     private AgentProcess? _leader;
     private AgentProcess? _first;
     private AgentProcess? _last;
@@ -317,7 +334,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
 
     private static bool Is(JsonObject published, string field, string value) => (string?)published[field] == value;
 
-    /// <summary>Each cycle notes when the store answered last; two of them have not.</summary>
+    /// <summary>Returns whether the last successful DCS read is more than two cycles old.</summary>
     private static bool HearsNoStore(JsonObject published) =>
         DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeSeconds((long)published["dcs_last_seen"]!)
         > TimeSpan.FromSeconds((2 * Options.LoopWaitSeconds) + 1);
@@ -327,18 +344,21 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
     private static bool HasCaughtUp(JsonObject published) =>
         (long?)published["xlog"]?["received_location"] == (long?)published["xlog"]?["replayed_location"];
 
-    /// <summary>A connection alone is not enough. It is ended again when the replica's slot is not there yet, and the replica says "streaming" meanwhile.</summary>
+    /// <summary>
+    /// Checks the source's <c>pg_stat_replication</c>. The replica's own state is not reliable here: it briefly reports
+    /// "streaming" even if the source then rejects it because its slot does not exist yet.
+    /// </summary>
     private static async Task FeedsAsync(AgentProcess source, AgentProcess replica) =>
-        await Eventually.HoldsAsync($"{source.Name} feeds {replica.Name}", Patience, async () =>
+        await Eventually.HoldsAsync($"{replica.Name} streams from {source.Name}", Patience, async () =>
             await source.QueryAsync(
                 $"SELECT count(*) FROM pg_stat_replication WHERE application_name = '{replica.Name}' AND state = 'streaming'"
             ) == "1"
         );
 
-    private static async Task<AgentProcess> WhenAsync(AgentProcess node, string does, Func<JsonObject, bool> published)
+    private static async Task<AgentProcess> WhenAsync(AgentProcess node, string does, Func<JsonObject, bool> predicate)
     {
         await Eventually.HoldsAsync($"{node.Name} {does}", Patience, async () =>
-            published(await node.PublishedAsync())
+            predicate(await node.PublishedAsync())
         );
         return node;
     }
@@ -371,7 +391,7 @@ internal sealed class Situations(TestCluster cluster) : IDisposable
 
     private async Task AnsweredAsync(string body)
     {
-        var answer = await _asked!; // an earlier row has asked
+        var answer = await _asked!; // the previous step sent the request
         Assert.Equal((200, body), (answer.Code, answer.Body));
     }
 

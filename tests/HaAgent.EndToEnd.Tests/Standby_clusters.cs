@@ -6,11 +6,13 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Two clusters in one etcd: <c>east</c>, whose leader takes writes at the beginning, and <c>west</c>, which follows it.</summary>
+/// <summary>
+/// Two clusters share one etcd. At first, <c>east</c> is the primary cluster and <c>west</c> is its standby cluster.
+/// </summary>
 [Collection(nameof(Undisturbed))]
 public class Standby_clusters : ClusterTest
 {
-    /// <summary>Two base backups, one after the other.</summary>
+    /// <summary>Long enough for two consecutive base backups.</summary>
     private static readonly TimeSpan Copies = TimeSpan.FromMinutes(3);
 
     [Fact]
@@ -30,7 +32,7 @@ public class Standby_clusters : ClusterTest
         await using var writer = WriterClient.Start(clients, Pace);
         await writer.NextAcknowledgementAsync(Soon);
 
-        // It leads, follows, and is no primary.
+        // The standby leader holds the leader lock, but is neither a primary nor an ordinary replica.
         var first = await StandbyLeaderAsync(west);
         Assert.Equal(
             (200, 503, 503),
@@ -41,7 +43,7 @@ public class Standby_clusters : ClusterTest
             )
         );
         Assert.Equal("1", MetricOf("patroni_standby_leader", await first.Rest.GetAsync("/metrics")));
-        await Eventually.HoldsAsync("the list says so", Soon, async () =>
+        await Eventually.HoldsAsync("haagentctl list shows the standby leader", Soon, async () =>
             (await west.Ctl.RunAsync(["list"])).Out.Contains("Standby Leader", StringComparison.Ordinal)
         );
         Assert.Equal(
@@ -49,7 +51,7 @@ public class Standby_clusters : ClusterTest
             (await west.ReadStoreAsync("initialize"))?.Value
         );
 
-        // A switchover within it stops no server.
+        // A switchover within the standby cluster restarts no server.
         var started = await Task.WhenAll(
             west.Nodes.Select(node => node.QueryAsync("SELECT pg_postmaster_start_time()"))
         );
@@ -62,7 +64,7 @@ public class Standby_clusters : ClusterTest
             await Task.WhenAll(west.Nodes.Select(node => node.QueryAsync("SELECT pg_postmaster_start_time()")))
         );
 
-        // Another data centre is to take the writes, and then this one again.
+        // Move the writes to the other data center and back.
         await HandOverAsync(east, west, second);
         await writer.NextAcknowledgementAsync(Soon);
         var third = await StandbyLeaderAsync(east);
@@ -71,9 +73,9 @@ public class Standby_clusters : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
 
         Measured.Note(
-            "two clusters changed places twice: longest interruption",
+            "longest write interruption while two clusters swap roles twice",
             writer.LongestInterruption().Length,
-            "no goal"
+            "none"
         );
         await AssertNothingLostAsync(writer, east.Nodes.Concat(west.Nodes));
         Assert.DoesNotContain(east.Nodes.Concat(west.Nodes), node =>
@@ -82,7 +84,10 @@ public class Standby_clusters : ClusterTest
         await AssertOneWriterAtMostAsync();
     }
 
-    /// <summary>The line between the data centres was cut, and an operator has promoted the standby cluster.</summary>
+    /// <summary>
+    /// An operator promotes the standby cluster while the primary cluster is still writable, as during a partition
+    /// between the data centers.
+    /// </summary>
     [Fact]
     public async Task Are_rewound_when_the_other_one_has_gone_on_without_them()
     {
@@ -125,7 +130,10 @@ public class Standby_clusters : ClusterTest
         Assert.Equal([], await Cluster.WritableAsync());
     }
 
-    /// <summary>With several hosts and a slot, PostgreSQL takes WAL only from a writable one. After the demotion there is none.</summary>
+    /// <summary>
+    /// With several hosts and a slot, the standby leader streams only from a writable host. After the demotion, no host
+    /// is writable.
+    /// </summary>
     [Fact]
     public async Task Fetch_the_last_rows_from_a_demoted_cluster_of_several_hosts()
     {
@@ -156,7 +164,6 @@ public class Standby_clusters : ClusterTest
         Assert.Equal("kept", await next.QueryAsync("SELECT what FROM last"));
     }
 
-    /// <summary>What a standby cluster is there for.</summary>
     [Fact]
     public async Task Outlive_their_own_leader_and_then_the_other_data_centre()
     {
@@ -195,7 +202,7 @@ public class Standby_clusters : ClusterTest
             new JsonObject { ["host"] = remote.Configuration.Address, ["port"] = remote.Configuration.PostgresPort }
         );
 
-    /// <summary>A standby cluster of two that was created as one.</summary>
+    /// <summary>Bootstraps a standby cluster with two nodes, and waits until both stream.</summary>
     private async Task<TestCluster> FollowerAsync(JsonObject section)
     {
         var west = await PrepareAsync(
@@ -222,7 +229,10 @@ public class Standby_clusters : ClusterTest
         return west;
     }
 
-    /// <summary>As an operator moves the writes to another data centre: first the old one ends, then the new one begins.</summary>
+    /// <summary>
+    /// Moves the writes to another data center as an operator would: first <c>demote-cluster</c>, then
+    /// <c>promote-cluster</c>.
+    /// </summary>
     private static async Task HandOverAsync(TestCluster from, TestCluster to, AgentProcess standbyLeader)
     {
         await SucceedsAsync(
@@ -244,8 +254,9 @@ public class Standby_clusters : ClusterTest
     }
 
     /// <summary>
-    /// PostgreSQL connects again at once, and after a second loss only when <c>wal_retrieve_retry_interval</c> is over, 5 s: the remote primary stops before, and
-    /// keeps its last records to itself.
+    /// Terminates the WAL receiver twice. PostgreSQL reconnects immediately the first time, but then waits for
+    /// <c>wal_retrieve_retry_interval</c> (5 s). The remote primary shuts down in that time, without sending its last
+    /// WAL records.
     /// </summary>
     private static async Task LoseStreamAsync(AgentProcess node)
     {

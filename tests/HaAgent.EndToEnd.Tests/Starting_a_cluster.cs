@@ -1,3 +1,4 @@
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
@@ -12,9 +13,9 @@ public class Starting_a_cluster : ClusterTest
         var began = TimeProvider.System.GetTimestamp();
         var leader = await StartAsync(new ClusterOptions());
         Measured.Note(
-            "three empty directories to a healthy cluster",
+            "time to bootstrap a healthy three-node cluster",
             TimeProvider.System.GetElapsedTime(began),
-            "4 s is the goal"
+            "goal 4 s"
         );
 
         await AssertWritableAsync(leader.Name);
@@ -57,7 +58,7 @@ public class Starting_a_cluster : ClusterTest
         var postmaster = leader.PostmasterPid();
 
         var second = Path.Combine(leader.Folder, "second.yml");
-        var (rest, postgres) = (Testing.Ports.Lease(), Testing.Ports.Lease());
+        var (rest, postgres) = (Ports.Lease(), Ports.Lease());
         await File.WriteAllTextAsync(
             second,
             (leader.Configuration with { RestPort = rest, PostgresPort = postgres }).Render(),

@@ -3,7 +3,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>One process of a server that runs is stopped until this is disposed.</summary>
+/// <summary>Keeps one process of a running PostgreSQL server suspended until this object is disposed.</summary>
 internal sealed class StoppedProcess : IDisposable
 {
     private readonly int _pid;
@@ -11,10 +11,13 @@ internal sealed class StoppedProcess : IDisposable
 
     private StoppedProcess(int pid) => _pid = pid;
 
-    /// <summary>The replica receives no WAL.</summary>
+    /// <summary>Keeps a replica from receiving WAL.</summary>
     public static StoppedProcess ReceiverOf(AgentProcess replica) => Of(replica, "walreceiver");
 
-    /// <summary>A base backup of that server waits at its beginning. On a fast disk it would be over before a test has seen it.</summary>
+    /// <summary>
+    /// Blocks a base backup of the server at its initial checkpoint. On a fast disk, the backup would otherwise finish
+    /// before a test could observe it.
+    /// </summary>
     public static StoppedProcess CheckpointerOf(AgentProcess source) => Of(source, "checkpointer");
 
     private static StoppedProcess Of(AgentProcess node, string title)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -5,7 +6,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>Whatever is lost, the next primary has each row that a client was told of.</summary>
+/// <summary>
+/// With synchronous replication, the next primary has every acknowledged commit, whichever nodes fail.
+/// </summary>
 public class Synchronous_replication : ClusterTest
 {
     [Fact]
@@ -13,7 +16,7 @@ public class Synchronous_replication : ClusterTest
     public async Task Lets_the_synchronous_standby_lead_next_even_if_another_one_is_ahead()
     {
         var old = await StartAsync(new ClusterOptions());
-        await Cluster.RequireOneReplicaAsync(); // the operator's own value, in force again at the end
+        await Cluster.RequireOneReplicaAsync(); // this value must apply again at the end
         await using var writer = Cluster.StartWriter(Pace);
         await ConfigureAsync(new() { ["synchronous_mode"] = true });
         var (standby, other) = await SynchronousAndOtherAsync(old);
@@ -25,7 +28,7 @@ public class Synchronous_replication : ClusterTest
         );
         Assert.Equal((412, "candidate name does not match with sync_standby"), (refused.Code, refused.Body));
 
-        // The other one gets a row that no client was told of.
+        // The asynchronous replica receives a commit that is never acknowledged.
         await StopSendingAsync(old, standby);
         await Eventually.HoldsAsync($"{other.Name} is ahead of {standby.Name}", Soon, async () =>
             await ReceivedAsync(other) > await ReceivedAsync(standby)
@@ -53,17 +56,17 @@ public class Synchronous_replication : ClusterTest
         var old = await StartAsync(new ClusterOptions { MoreDcs = new() { ["synchronous_mode"] = "quorum" } });
         var (complete, behind) = (Cluster.Nodes.First(n => n != old), Cluster.Nodes.Last(n => n != old));
         await using var writer = Cluster.StartWriter(Pace);
-        await Eventually.HoldsAsync("both standbys may confirm", Patience, async () =>
+        await Eventually.HoldsAsync("both standbys are in the quorum", Patience, async () =>
             await old.QueryAsync("SHOW synchronous_standby_names") == $"ANY 1 ({complete.Name},{behind.Name})"
         );
-        await Eventually.HoldsAsync("both may lead next", Soon, async () =>
+        await Eventually.HoldsAsync("both standbys are eligible for promotion", Soon, async () =>
             await RoleAsync(complete) == "Quorum Standby" && await RoleAsync(behind) == "Quorum Standby"
         );
         Assert.Equal((200, 503), (await behind.Rest.CheckAsync("/quorum"), await behind.Rest.CheckAsync("/async")));
         Assert.Equal("1", await MetricAsync(behind, "patroni_quorum_standby"));
 
         await StopSendingAsync(old, behind);
-        await writer.NextAcknowledgementAsync(Soon); // one confirmation is enough
+        await writer.NextAcknowledgementAsync(Soon); // one standby is enough for a commit
         await Task.WhenAll(old.LoseHostAsync(), complete.LoseHostAsync());
         await Eventually.HoldsAsync($"{behind.Name} waits for another standby", Patience, async () =>
             (await behind.ReasonAsync())?.Contains("1 more of the synchronous standbys", StringComparison.Ordinal)
@@ -99,11 +102,11 @@ public class Synchronous_replication : ClusterTest
         await ClientWaitsAsync(leader);
         var rows = writer.Acknowledged.Count;
         await Cluster.WaitForCyclesAsync(3, Patience);
-        await Eventually.HoldsAsync("the metric says that commits wait", Soon, async () =>
+        await Eventually.HoldsAsync("the metric reports delayed commits", Soon, async () =>
             await MetricAsync(leader, "haagent_commits_delayed") == "1"
         );
 
-        // PostgreSQL ends a cancelled wait with success and a warning.
+        // If the wait is canceled, PostgreSQL reports success with a warning.
         var connected = await ClientWaitsAsync(leader);
         await leader.QueryAsync(
             "SELECT bool_and(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
@@ -115,7 +118,7 @@ public class Synchronous_replication : ClusterTest
         await writer.NextAcknowledgementAsync(Patience);
         Assert.Equal($"\"{standbys[1].Name}\"", await leader.QueryAsync("SHOW synchronous_standby_names"));
 
-        // The way out for an operator who has no standby left.
+        // Turning strict mode off unblocks commits when no standby is left.
         await standbys[1].LoseHostAsync();
         await ClientWaitsAsync(leader);
         await ConfigureAsync(new() { ["synchronous_mode_strict"] = false });
@@ -143,11 +146,11 @@ public class Synchronous_replication : ClusterTest
 
         var receiver = int.Parse(
             (await hanging.QueryAsync("SELECT pid FROM pg_stat_wal_receiver"))!,
-            System.Globalization.CultureInfo.InvariantCulture
+            CultureInfo.InvariantCulture
         );
         Assert.True(LinuxProcesses.Send(receiver, Signal.Stop));
         await LogSaysAsync(leader, $"The synchronous standby {hanging.Name} is connected and has confirmed nothing");
-        await Eventually.HoldsAsync($"{other.Name} takes its place", Patience, async () =>
+        await Eventually.HoldsAsync($"{other.Name} is the synchronous standby", Patience, async () =>
             await RoleAsync(other) == "Sync Standby"
         );
         await writer.NextAcknowledgementAsync(Soon);
@@ -170,7 +173,7 @@ public class Synchronous_replication : ClusterTest
     }
 
     private static Task LogSaysAsync(AgentProcess node, string text) =>
-        Eventually.HoldsAsync($"the log of {node.Name} says: {text}", Patience, () =>
+        Eventually.HoldsAsync($"the log of {node.Name} contains: {text}", Patience, () =>
             node.LastLog(int.MaxValue).Contains(text, StringComparison.Ordinal)
         );
 
@@ -198,44 +201,43 @@ public class Synchronous_replication : ClusterTest
         });
         var other = standbys.Single(standby => standby != synchronous);
         Assert.Equal("Replica", await RoleAsync(other));
-        await Eventually.HoldsAsync("both have seen it in the store", Soon, async () =>
+        await Eventually.HoldsAsync("the health checks of both standbys reflect /sync", Soon, async () =>
             (await synchronous.Rest.CheckAsync("/sync"), await other.Rest.CheckAsync("/sync")) == (200, 503)
         );
         Assert.Equal("1", await MetricAsync(synchronous, "patroni_sync_standby"));
         return (synchronous, other);
     }
 
-    /// <summary>As <c>haagentctl list</c> says it.</summary>
+    /// <summary>Returns the role that <c>haagentctl list</c> shows for a node.</summary>
     private async Task<string?> RoleAsync(AgentProcess node)
     {
         var members = JsonNode.Parse((await Cluster.Ctl.RunAsync(["list", "-f", "json"])).OrThrow().Out)!.AsArray();
         return (string?)members.Single(member => (string?)member!["Member"] == node.Name)!["Role"];
     }
 
-    /// <summary>From now on this standby gets nothing, though its connection stands.</summary>
+    /// <summary>Stops the WAL stream to a standby without closing its connection.</summary>
     private static async Task StopSendingAsync(AgentProcess leader, AgentProcess standby)
     {
         var sender = await leader.QueryAsync(
             $"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'"
         );
-        Assert.True(
-            LinuxProcesses.Send(int.Parse(sender!, System.Globalization.CultureInfo.InvariantCulture), Signal.Stop)
-        );
+        Assert.True(LinuxProcesses.Send(int.Parse(sender!, CultureInfo.InvariantCulture), Signal.Stop));
     }
 
     private static async Task<long> ReceivedAsync(AgentProcess standby) =>
         long.Parse(
             (await standby.QueryAsync("SELECT (pg_last_wal_receive_lsn() - '0/0')::bigint"))!,
-            System.Globalization.CultureInfo.InvariantCulture
+            CultureInfo.InvariantCulture
         );
 
-    /// <summary>Waits until a row of the client waits for a standby.</summary>
-    /// <returns>When that client connected.</returns>
+    /// <summary>Waits until a commit of the writer is waiting for a synchronous standby.</summary>
+    /// <returns>The start time of the writer's backend.</returns>
     private static Task<string> ClientWaitsAsync(AgentProcess leader, string connectedAfter = "-infinity") =>
-        Eventually.YieldsAsync("the client waits for a standby", Soon, () => leader.QueryAsync(
+        Eventually.YieldsAsync("a commit waits for a standby", Soon, () => leader.QueryAsync(
                 $"""
                 SELECT max(backend_start) FROM pg_stat_activity
-                 WHERE wait_event = 'SyncRep' AND query LIKE '%{WriterClient.Table}%' AND backend_start > '{connectedAfter}'
+                WHERE wait_event = 'SyncRep' AND query LIKE '%{WriterClient.Table}%'
+                  AND backend_start > '{connectedAfter}'
                 """
             ));
 }

@@ -7,7 +7,10 @@ namespace HaAgent.EndToEnd.Tests;
 [Collection(nameof(Undisturbed))]
 public class The_REST_API : ClusterTest
 {
-    /// <summary>Each of them asks PostgreSQL or etcd, or tells some hundred values.</summary>
+    /// <summary>
+    /// These endpoints are more expensive than health checks: they query PostgreSQL or etcd, or return hundreds of
+    /// values.
+    /// </summary>
     [Fact]
     public async Task Answers_thousands_who_want_to_know_more_than_whether_it_is_healthy()
     {
@@ -19,8 +22,8 @@ public class The_REST_API : ClusterTest
                 connections: 32
             );
             Assert.Equal("", load.Errors);
-            Measured.Note($"answers of {path} a second, on 32 connections", load.Rate, "at least 5000");
-            Measured.Note($"answers of {path} on 32 connections, half of them within", load.Median, "3 ms");
+            Measured.Note($"{path} requests per second, 32 connections", load.Rate, "at least 5000");
+            Measured.Note($"{path} median latency, 32 connections", load.Median, "3 ms");
         }
     }
 
@@ -39,8 +42,8 @@ public class The_REST_API : ClusterTest
         var url = $"http://127.0.0.1:{leader.Configuration.RestPort}/primary";
         var calm = await HttpLoad.RunAsync(url);
         Assert.Equal("", calm.Errors);
-        Measured.Note("health answers a second", calm.Rate, "at least 20000");
-        Measured.Note("health answers, 99 of 100 within", calm.Within, "10 ms");
+        Measured.Note("health checks per second", calm.Rate, "at least 20000");
+        Measured.Note("p99 latency of health checks", calm.Within, "10 ms");
 
         await Cluster.Store.KillAllAsync();
         var hung = leader.PostgresProcesses();
@@ -58,8 +61,8 @@ public class The_REST_API : ClusterTest
             );
             Assert.Equal(200, await leader.Rest.CheckAsync("/primary"));
             var troubled = await HttpLoad.RunAsync(url);
-            Measured.Note("health answers in trouble, a second", troubled.Rate, "none");
-            Measured.Note("health answers in trouble, 99 of 100 within", troubled.Within, "10 ms");
+            Measured.Note("health checks per second during the outage", troubled.Rate, "none");
+            Measured.Note("p99 latency of health checks during the outage", troubled.Within, "10 ms");
             Assert.Equal("", troubled.Errors);
         }
         finally
@@ -70,7 +73,7 @@ public class The_REST_API : ClusterTest
             }
         }
 
-        // All of that was no reason to give anything up: the lease had not run out.
+        // The lease has not expired, so the node must still be the leader.
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();
         await Cluster.WaitForLeaderAsync(leader, Patience);

@@ -10,7 +10,7 @@ namespace HaAgent.EndToEnd.Tests;
 
 public class The_demo
 {
-    /// <summary>What it would like to listen on.</summary>
+    /// <summary>The ports that the demo uses if they are free.</summary>
     private static readonly int[] UsualPorts = [8008, 8009, 8010, 5432, 5433, 5434, 2379, 5000, 5001, 7000];
 
     [Fact]
@@ -50,7 +50,7 @@ public class The_demo
             Found(result, @"^  (\w+): [1-9]\d* rows acknowledged, [1-9]\d* present, 0 lost$")
         );
         Assert.Single(Found(result, "^  writable: ([abc])$"));
-        Assert.Single(Found(result, "^(All of it held)"));
+        Assert.Single(Found(result, "^(Failover succeeded)"));
         Assert.All(Found(result, @"(?:-p |127\.0\.0\.1:)(\d+)"), port =>
             Assert.DoesNotContain(int.Parse(port, null), UsualPorts)
         );
@@ -61,7 +61,7 @@ public class The_demo
     private static List<string> Found(CommandResult result, string pattern) =>
         [.. Regex.Matches(result.Out, pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value)];
 
-    /// <summary>Somebody listens there: this, unless somebody else does already.</summary>
+    /// <summary>Listens on a port. Returns null if it is already in use.</summary>
     private static TcpListener? Occupy(int port)
     {
         if (!Ports.IsFree(port))
@@ -74,7 +74,9 @@ public class The_demo
         return occupant;
     }
 
-    /// <summary>A program's files in a folder of their own, readable by all.</summary>
+    /// <summary>
+    /// Copies a program into its own world-readable subdirectory and returns the path of the executable.
+    /// </summary>
     private static string CopyTo(TempFolder folder, string program)
     {
         var target = folder.Subfolder(Path.GetFileName(program));

@@ -19,10 +19,10 @@ public class The_end_of_an_agent : ClusterTest
         var successor = await Cluster.WaitForLeaderAsync(Soon, otherThan: old);
         await writer.NextAcknowledgementAsync(Soon);
         var interruption = writer.LongestInterruption().Length;
-        Measured.Note("agent of the primary stopped, until the next row", interruption, "1 s; goal 0.4 s");
+        Measured.Note("write interruption when the primary's agent shuts down", interruption, "1 s; goal 0.4 s");
         Assert.True(
             interruption < TimeSpan.FromSeconds(options.TtlSeconds) / 2,
-            $"interrupted for {interruption}: nothing was handed over"
+            $"Writes were interrupted for {interruption}, so the leader lock was not handed over."
         );
 
         Assert.Equal(0, exitCode);
@@ -46,21 +46,22 @@ public class The_end_of_an_agent : ClusterTest
 
         await leader.KillAgentAsync();
         leader.Start();
-        await Eventually.HoldsAsync("the restarted agent says that it leads", Soon, async () =>
+        await Eventually.HoldsAsync("the restarted agent reports that it is the leader", Soon, async () =>
             await leader.Rest.CheckAsync("/primary") == 200
         );
 
-        // The same key, never free in between, and under a lease that is the new agent's own: nothing ends with the dead one's.
+        // The leader key was never deleted. It is now attached to the new agent's lease, so it survives the expiry of
+        // the old lease.
         var adopted = await Cluster.LeaderKeyAsync();
         Assert.Equal((key.Value, key.CreateRevision), (adopted.Value, adopted.CreateRevision));
         Assert.NotEqual(key.Lease, adopted.Lease);
-        await Eventually.HoldsAsync("the dead agent's lease has ended", Patience, async () =>
+        await Eventually.HoldsAsync("the killed agent's lease has expired", Patience, async () =>
             await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.Zero
         );
         await Cluster.Store.WaitForRenewalAsync(adopted, Soon);
         await writer.NextAcknowledgementAsync(Soon);
         Measured.Note(
-            "agent killed and restarted, longest pause of a writer",
+            "longest write interruption when the agent is killed and restarted",
             writer.LongestInterruption().Length,
             "no gap"
         );

@@ -5,7 +5,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>The agent is held up or gone; what keeps its server from writing on is the process beside it.</summary>
+/// <summary>If the agent is suspended or killed, the lease guard stops the primary before its lease expires.</summary>
 public class The_lease_guard : ClusterTest
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
@@ -22,13 +22,13 @@ public class The_lease_guard : ClusterTest
         Send(old.Agent.Pid, Signal.Stop);
         await ServerHasEndedAsync(old);
         var left = await Cluster.Store.LeaseLeftAsync(key);
-        Assert.Equal(key, await Cluster.ReadStoreAsync("leader")); // its lease still held the key
+        Assert.Equal(key, await Cluster.ReadStoreAsync("leader")); // the lease has not expired yet
         var successor = await Cluster.WaitForLeaderAsync(Patience, otherThan: old);
         await AssertWritableAsync(successor.Name);
         Measured.Note(
-            "agent frozen: lease left by etcd's count when its PostgreSQL was gone",
+            "remaining TTL when the guard had stopped the server of a suspended agent",
             left,
-            "the key is still there; etcd counts whole seconds"
+            "the leader key still exists; etcd rounds down to seconds"
         );
 
         Send(old.Agent.Pid, Signal.Continue);
@@ -50,7 +50,7 @@ public class The_lease_guard : ClusterTest
         await ServerHasEndedAsync(old);
         Assert.Equal(key, await Cluster.ReadStoreAsync("leader"));
         var successor = await Cluster.WaitForLeaderAsync(Patience, otherThan: old);
-        await Eventually.HoldsAsync("the guard has nothing left to guard", Soon, () => !LinuxProcesses.IsAlive(guard));
+        await Eventually.HoldsAsync("the guard has exited", Soon, () => !LinuxProcesses.IsAlive(guard));
         Assert.Contains("the lease was not renewed in time", old.LastLog(500), StringComparison.Ordinal);
 
         old.Start();
@@ -78,10 +78,10 @@ public class The_lease_guard : ClusterTest
 
         await leader.KillAgentAsync();
         leader.Start();
-        await Eventually.HoldsAsync("the restarted agent says that it leads", Soon, async () =>
+        await Eventually.HoldsAsync("the restarted agent reports that it is the leader", Soon, async () =>
             await leader.Rest.CheckAsync("/primary") == 200
         );
-        await Eventually.HoldsAsync("the dead agent's lease has ended", Patience, async () =>
+        await Eventually.HoldsAsync("the killed agent's lease has expired", Patience, async () =>
             await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.Zero
         );
         Assert.Equal(postmaster, leader.PostmasterPid());
@@ -104,7 +104,7 @@ public class The_lease_guard : ClusterTest
         var began = Clock.GetTimestamp();
 
         Send(first, signal);
-        await Eventually.HoldsAsync("another guard watches", Soon, () =>
+        await Eventually.HoldsAsync("a new guard is running", Soon, () =>
             Guards(leader)
                 .Any(pid =>
                     pid != first
@@ -112,13 +112,13 @@ public class The_lease_guard : ClusterTest
                 )
         );
         Measured.Note(
-            $"guard ended by {signal}, another one watched after",
+            $"time to replace the guard after the signal {signal}",
             Clock.GetElapsedTime(began),
-            "1 s; hanging 5 s more"
+            "1 s, plus 5 s if it hangs"
         );
-        await Eventually.HoldsAsync("the first is gone", Soon, () => !LinuxProcesses.IsAlive(first));
+        await Eventually.HoldsAsync("the first guard has exited", Soon, () => !LinuxProcesses.IsAlive(first));
 
-        // The new one guards: an agent frozen now does not outlive its lease.
+        // The new guard must work too: it fences PostgreSQL if the agent is suspended now.
         Assert.Equal("", writer.Disturbance);
         Send(leader.Agent.Pid, Signal.Stop);
         await ServerHasEndedAsync(leader);
@@ -139,14 +139,15 @@ public class The_lease_guard : ClusterTest
         );
         var key = await Cluster.LeaderKeyAsync();
         await leader.KillAgentAsync();
-        await Eventually.HoldsAsync("the dead agent's lease has little left", Patience, async () =>
+        await Eventually.HoldsAsync("the killed agent's lease is about to expire", Patience, async () =>
             await Cluster.Store.LeaseLeftAsync(key) < TimeSpan.FromSeconds(9)
         );
         var since = Clock.GetTimestamp();
-        var left = await Cluster.Store.LeaseLeftAsync(key) + TimeSpan.FromSeconds(1); // etcd tells whole seconds, rounded down
+        var left = await Cluster.Store.LeaseLeftAsync(key) + TimeSpan.FromSeconds(1); // etcd rounds down
         await Cluster.Store.KillAllAsync();
 
-        // It finds no deadline there, and would give what it finds running ten seconds.
+        // The new agent finds no deadline in the new run directory, so it would let the primary run for another ten
+        // seconds. The old guard must still fence it in time.
         var elsewhere = Directory.CreateDirectory(Path.Combine(leader.Folder, "another run")).FullName;
         ServiceUser.Own(elsewhere);
         leader.WriteConfiguration(
@@ -162,13 +163,13 @@ public class The_lease_guard : ClusterTest
         await ServerHasEndedAsync(leader);
         Assert.True(
             Clock.GetElapsedTime(since) < left,
-            $"writable for {Clock.GetElapsedTime(since)} under a lease that had {left} left"
+            $"The server was writable for {Clock.GetElapsedTime(since)}, but its lease had only {left} left."
         );
 
         Cluster.Store.StartAll();
         await Cluster.Store.WaitUntilHealthyAsync();
         await Cluster.WaitForLeaderAsync(Patience);
-        await Eventually.HoldsAsync("one guard is left on every node, of its own agent", Patience, () =>
+        await Eventually.HoldsAsync("only the guard of the new agent is left", Patience, () =>
             Guards(leader).Count == 0 && Guards(leader, elsewhere).Count == 1
         );
         await AssertOneWriterAtMostAsync();
@@ -185,7 +186,7 @@ public class The_lease_guard : ClusterTest
         await writer.NextAcknowledgementAsync(Soon);
 
         await leader.KillAgentAsync();
-        await Eventually.HoldsAsync("the dead agent's key is gone", Patience, async () =>
+        await Eventually.HoldsAsync("the killed agent's leader key has expired", Patience, async () =>
             await Cluster.ReadStoreAsync("leader") is null
         );
         await writer.NextAcknowledgementAsync(Soon);
@@ -211,7 +212,7 @@ public class The_lease_guard : ClusterTest
         Assert.Equal(0, done.ExitCode);
         await Cluster.WaitUntilStreamingAsync(old, Patience);
 
-        // Its lease of before has long run out when this holds: had the guard stayed armed, the new replica would be gone.
+        // After five cycles the old deadline has passed. A guard that was still armed would have stopped the replica.
         var postmaster = old.PostmasterPid();
         await Cluster.WaitForCyclesAsync(5, Patience);
         Assert.Equal(postmaster, old.PostmasterPid());
@@ -221,7 +222,7 @@ public class The_lease_guard : ClusterTest
     }
 
     private static void Send(int pid, Signal signal) =>
-        Assert.True(LinuxProcesses.Send(pid, signal), $"no process {pid}");
+        Assert.True(LinuxProcesses.Send(pid, signal), $"Process {pid} does not exist.");
 
     private static Task ServerHasEndedAsync(AgentProcess node) =>
         Eventually.HoldsAsync($"no process of PostgreSQL is left on {node.Name}", Patience, () =>
@@ -230,7 +231,9 @@ public class The_lease_guard : ClusterTest
 
     private static int Guard(AgentProcess node) => Assert.Single(Guards(node));
 
-    /// <summary>By its command line, <c>haagent guard FILE</c>, with the file in the node's run directory.</summary>
+    /// <summary>
+    /// Finds the guards by their command line, <c>haagent guard FILE</c>, where FILE is in the run directory.
+    /// </summary>
     private static IReadOnlyList<int> Guards(AgentProcess node, string? runFolder = null) =>
         [
             .. LinuxProcesses

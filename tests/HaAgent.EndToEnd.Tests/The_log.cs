@@ -13,14 +13,14 @@ public class The_log : ClusterTest
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1, LoopWaitSeconds = 1 });
 
-        // Whoever opens a pipe that nobody reads waits, as on a disk that hangs.
+        // Opening a pipe that has no reader blocks, like a write to a hung disk.
         var hung = TempFolder.CreateIn(Node.Folder, "hung");
         Fifo.Create(Path.Combine(hung, "patroni.log"));
         Configure(hung);
         await Cluster.StartAgentsAsync();
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
-        await Eventually.HoldsAsync("lines are dropped, and counted", Patience, async () =>
+        await Eventually.HoldsAsync("dropped log records are counted", Patience, async () =>
             !(await Node.Rest.GetAsync("/metrics")).Body.Contains(
                 "haagent_log_records_lost_total{scope=\"batman\",name=\"a\"} 0\n",
                 StringComparison.Ordinal
@@ -32,21 +32,21 @@ public class The_log : ClusterTest
         File.CreateSymbolicLink(file, "/dev/full");
         Configure(full);
         Assert.True(Node.Agent.Send(Signal.Hangup));
-        await Eventually.HoldsAsync("it goes to standard error meanwhile", Patience, () =>
+        await Eventually.HoldsAsync("the agent logs to standard error instead", Patience, () =>
             IsAHeartbeat(Node.LastLog(1))
         );
         Assert.Contains("No space left on device", Node.LastLog(1000), StringComparison.Ordinal);
 
         File.Delete(file);
-        await Eventually.HoldsAsync("it goes on in the file", Patience, () =>
+        await Eventually.HoldsAsync("the agent logs to the file again", Patience, () =>
             File.Exists(file) && File.ReadLines(file).Any(IsAHeartbeat)
         );
-        await Eventually.HoldsAsync("it says that it lacks something", Patience, () =>
+        await Eventually.HoldsAsync("the log reports the dropped records", Patience, () =>
             File.ReadLines(file).Any(line => line.Contains("QueueHandler has lost", StringComparison.Ordinal))
         );
 
-        // What the kernel sends to a process whose file has reached the limit; its default is the end.
-        // By the program: the postmaster's command line names the run's folder, which may be called so too.
+        // The kernel sends SIGXFSZ when a file reaches the size limit, and its default action terminates the process.
+        // Match the program name, because the postmaster's command line may also contain "haagent" in a path.
         var processes = LinuxProcesses
             .WorkingBelow(Node.Folder)
             .Where(p => p.ProgramName is "haagent" or "haagent-guard")
@@ -54,7 +54,7 @@ public class The_log : ClusterTest
         Assert.Equal(2, processes.Count); // the agent and its lease guard
         Assert.All(processes, process => Assert.True(LinuxProcesses.Send(process.Pid, Signal.FileTooLarge)));
         var lines = File.ReadLines(file).Count();
-        await Eventually.HoldsAsync("the agent goes on", Patience, () =>
+        await Eventually.HoldsAsync("the agent keeps logging", Patience, () =>
             File.ReadLines(file).Skip(lines).Any(IsAHeartbeat)
         );
         Assert.All(processes, process => Assert.True(LinuxProcesses.IsAlive(process.Pid), process.Title));

@@ -2,11 +2,11 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>What load balancers and probes are told of a node, in every situation that it can be in.</summary>
+/// <summary>Checks the status code of every health check endpoint in each state of a node.</summary>
 /// <remarks>
-/// One cluster is led through all of them, in an order that makes each cheap: a row begins where the one before it ended. Standby
-/// clusters and failsafe mode have no rows, as this version has neither. Nor has a running primary without the lock outside of a pause:
-/// its agent fences it at once, and a server that is frozen to put that off would be no running one.
+/// One cluster goes through all states, and each row starts where the previous one ended. Standby clusters and failsafe
+/// mode are not covered here. Neither is a running primary without the leader lock outside a pause, because its agent
+/// fences it immediately.
 /// </remarks>
 public class The_matrix_of_situations : ClusterTest
 {
@@ -26,21 +26,20 @@ public class The_matrix_of_situations : ClusterTest
         ("Rd", ["/readiness"]),
     ];
 
-    // ✓ is 200, · is 503.
+    // Codes has one mark for each entry of Endpoints, in the same order. ✓ is 200 and · is 503.
     private static readonly (
-        string Situation,
+        string State,
         string Codes,
-        Func<Situations, Task<AgentProcess>> Of,
+        Func<Situations, Task<AgentProcess>> Enter,
         string Query
     )[] Matrix =
     [
-        //                                                      P L SL R RO S AS Q ROS ROQ H Rd
         ("initializing a new cluster", "· · ·  · ·  · ·  · ·   ·   · ·", s => s.Founding(), ""),
         ("primary, holds the lock", "✓ ✓ ·  · ✓  · ·  · ✓   ✓   ✓ ✓", s => s.Leading(), ""),
         ("replica being created", "· · ·  · ·  · ·  · ·   ·   · ·", s => s.Creating(), ""),
         ("replica, streaming, asynchronous", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓", s => s.Streaming(), ""),
         (
-            "... asked for streaming ones",
+            "... filtered by replication state",
             "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓",
             s => s.Streaming(),
             "?replication_state=streaming"
@@ -52,13 +51,13 @@ public class The_matrix_of_situations : ClusterTest
             ""
         ),
         (
-            "... asked for a tag that it has",
+            "... filtered by matching tags",
             "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓",
             s => s.WithHarmlessTags(),
             "?tag_dc=north&tag_nosync=true"
         ),
         (
-            "... asked for a tag that it has otherwise",
+            "... filtered by a tag with another value",
             "· · ·  · ·  · ·  · ·   ·   · ✓",
             s => s.WithHarmlessTags(),
             "?tag_dc=south"
@@ -66,14 +65,14 @@ public class The_matrix_of_situations : ClusterTest
         ("replica with nostream", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ·", s => s.WithNoStream(), ""),
         ("replica with noloadbalance", "· · ·  · ·  · ·  · ·   ·   ✓ ✓", s => s.WithNoLoadBalance(), ""),
         ("replica whose replay an operator has paused", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ·", s => s.Lagging(), ""),
-        ("... within the lag asked for", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓", s => s.Lagging(), "?lag=1GB"),
-        ("... beyond the lag asked for", "· · ·  · ·  · ·  · ·   ·   ✓ ·", s => s.Lagging(), "?lag=1MB"),
+        ("... within the lag limit", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓", s => s.Lagging(), "?lag=1GB"),
+        ("... beyond the lag limit", "· · ·  · ·  · ·  · ·   ·   ✓ ·", s => s.Lagging(), "?lag=1MB"),
         ("replica, synchronous", "· · ·  ✓ ✓  ✓ ·  · ✓   ·   ✓ ✓", s => s.Synchronous(), ""),
         ("replica, member of the quorum", "· · ·  ✓ ✓  · ·  ✓ ·   ✓   ✓ ✓", s => s.InQuorum(), ""),
         ("primary whose postmaster hangs", "✓ ✓ ·  · ✓  · ·  · ✓   ✓   ✓ ✓", s => s.WithHungPostmaster(), ""),
         ("replica in archive recovery", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ·", s => s.FromTheArchive(), ""),
         (
-            "... asked for streaming ones",
+            "... filtered by replication state",
             "· · ·  · ·  · ·  · ·   ·   ✓ ·",
             s => s.FromTheArchive(),
             "?replication_state=streaming"
@@ -87,22 +86,22 @@ public class The_matrix_of_situations : ClusterTest
             ""
         ),
         ("former primary that has just released the lock", "· · ·  · ·  · ·  · ·   ·   · ·", s => s.HandingOver(), ""),
-        ("store silent, primary within its lease", "✓ ✓ ·  · ✓  · ·  · ✓   ✓   ✓ ✓", s => s.LeadingWithoutStore(), ""),
-        ("store silent, replica, streaming", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓", s => s.StreamingWithoutStore(), ""),
+        ("DCS down, primary within its lease", "✓ ✓ ·  · ✓  · ·  · ✓   ✓   ✓ ✓", s => s.LeadingWithoutStore(), ""),
+        ("DCS down, replica, streaming", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓", s => s.StreamingWithoutStore(), ""),
         (
-            "... asked for streaming ones",
+            "... filtered by replication state",
             "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓",
             s => s.StreamingWithoutStore(),
             "?replication_state=streaming"
         ),
         (
-            "store silent for a ttl, former primary, read-only",
+            "DCS down for a ttl, former primary, read-only",
             "· · ·  ✓ ✓  · ·  · ·   ·   ✓ ·",
             s => s.DemotedWithoutStore(),
             ""
         ),
         (
-            "store silent for a ttl, replica of a demoted one",
+            "DCS down for a ttl, replica of the demoted primary",
             "· · ·  ✓ ✓  · ·  · ·   ·   ✓ ·",
             s => s.FollowingNobody(),
             ""
@@ -111,15 +110,15 @@ public class The_matrix_of_situations : ClusterTest
         ("paused, replica, stopped", "· · ·  · ·  · ·  · ·   ·   · ·", s => s.StoppedInPause(), ""),
         ("paused, replica, streaming", "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓", s => s.StreamingInPause(), ""),
         ("paused, primary without the lock", "· · ·  · ·  · ·  · ·   ·   ✓ ·", s => s.SecondPrimaryInPause(), ""),
-        ("paused, store silent, primary", "✓ ✓ ·  · ✓  · ·  · ✓   ✓   ✓ ✓", s => s.LeadingInPauseWithoutStore(), ""),
+        ("paused, DCS down, primary", "✓ ✓ ·  · ✓  · ·  · ✓   ✓   ✓ ✓", s => s.LeadingInPauseWithoutStore(), ""),
         (
-            "paused, store silent, replica, streaming",
+            "paused, DCS down, replica, streaming",
             "· · ·  ✓ ✓  · ✓  · ·   ·   ✓ ✓",
             s => s.StreamingInPauseWithoutStore(),
             ""
         ),
         (
-            "paused, store silent for a ttl, primary",
+            "paused, DCS down for a ttl, primary",
             "✓ ✓ ·  · ✓  · ·  · ·   ·   ✓ ·",
             s => s.LeadingInPausePastItsLease(),
             ""
@@ -140,18 +139,12 @@ public class The_matrix_of_situations : ClusterTest
             );
             if (string.Concat(told).TrimEnd() is var found && found != codes)
             {
-                differences.Add($"{situation} {query}\n  {codes}  expected\n  {found}  told");
+                differences.Add($"{situation} {query}\n  {codes}  expected\n  {found}  actual");
             }
 
-            foreach (
-                var path in (string[])
-                    [
-                        "/patroni",
-                        "/metrics",
-                        "/liveness",
-                        .. situations.IsClusterKnown ? ["/cluster", "/history"] : Array.Empty<string>(),
-                    ]
-            )
+            string[] clusterPaths = situations.IsClusterKnown ? ["/cluster", "/history"] : [];
+            string[] statusPaths = ["/patroni", "/metrics", "/liveness", .. clusterPaths];
+            foreach (var path in statusPaths)
             {
                 Assert.Equal((situation, path, 200), (situation, path, (await node.Rest.GetAsync(path)).Code));
             }
@@ -163,13 +156,15 @@ public class The_matrix_of_situations : ClusterTest
         );
     }
 
-    /// <returns>The cell: one mark for all spellings of the endpoint, or both when they disagree.</returns>
+    /// <summary>
+    /// Returns one cell of the matrix. It has a single mark if all aliases of the endpoint return the same status.
+    /// </summary>
     private static async Task<string> AskAsync(AgentProcess node, string column, string[] paths, string query)
     {
         var codes = await Task.WhenAll(
             paths.Select(async path =>
                 column == "Rd"
-                    ? (await node.Rest.GetAsync(path + query)).Code // only GET is a question about readiness
+                    ? (await node.Rest.GetAsync(path + query)).Code // /readiness is checked only for GET
                     : await node.Rest.CheckAsync(path + query)
             )
         );

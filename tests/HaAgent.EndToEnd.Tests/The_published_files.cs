@@ -13,7 +13,7 @@ public class The_published_files : ClusterTest
 
     private const int MostMebibytes = 80;
 
-    /// <summary>Three times the goal: processor time, not time, but a busy machine's caches are cold.</summary>
+    /// <summary>Three times the goal, because cold caches on a busy machine increase even the CPU time.</summary>
     private static readonly TimeSpan MostPerCycle = TimeSpan.FromMilliseconds(50);
 
     public The_published_files() =>
@@ -39,22 +39,22 @@ public class The_published_files : ClusterTest
         var list = await Cluster.Ctl.RunAsync(["list", "-f", "json"]);
         Assert.True(list.ExitCode == 0, list.Err);
         Assert.Contains($"\"Member\": \"{leader.Name}\"", list.Out, StringComparison.Ordinal);
-        Measured.Note("haagentctl list, process time to exit", list.Took, "0.15 s is the goal");
+        Measured.Note("run time of haagentctl list", list.Took, "goal 0.15 s");
 
         const int Cycles = 3;
         await HeartbeatAsync(leader, 1);
         var before = leader.ProcessorTime();
         await HeartbeatAsync(leader, Cycles);
         var used = (leader.ProcessorTime() - before) / Cycles;
-        Measured.Note("the idle leader's agent, processor time a cycle", used, "0.017 s: with six a minute, 0.1 s");
-        Assert.True(used < MostPerCycle, $"{used} of processor time a cycle");
+        Measured.Note("CPU time per cycle of an idle leader's agent", used, "0.017 s, or 0.1 s per minute");
+        Assert.True(used < MostPerCycle, $"The agent used {used} of CPU time per cycle.");
         var resident = ResidentMebibytes(leader.Agent.Pid);
-        Measured.Note("the leader's agent, resident", $"{resident:0} MB", $"{MostMebibytes} MB");
+        Measured.Note("resident memory of the leader's agent", $"{resident:0} MB", $"{MostMebibytes} MB");
         Assert.InRange(resident, 1, MostMebibytes);
         await AssertWritableAsync(leader.Name);
     }
 
-    /// <summary>Waits until the agent has written so many more lines that say that all is well: one a cycle.</summary>
+    /// <summary>Waits for <paramref name="count"/> more "no action" log lines. The agent logs one per cycle.</summary>
     private static async Task HeartbeatAsync(AgentProcess leader, int count)
     {
         var goal = Heartbeats() + count;

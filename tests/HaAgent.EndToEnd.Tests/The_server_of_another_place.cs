@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -6,13 +7,14 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests;
 
 /// <summary>
-/// Debian's <c>postgresql.conf</c> names the data directory. After a move it may name the old one, whose server would be writable without the leader key.
+/// On Debian, <c>postgresql.conf</c> sets <c>data_directory</c>. After the data has been moved, it may still name the
+/// old directory, and a server started there would be writable without the leader lock.
 /// </summary>
 public sealed class The_server_of_another_place : ClusterTest
 {
     private static readonly int Rounds = int.Parse(
         Environment.GetEnvironmentVariable("HAAGENT_TEST_ROUNDS") ?? "3",
-        System.Globalization.CultureInfo.InvariantCulture
+        CultureInfo.InvariantCulture
     );
 
     private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(5);
@@ -46,7 +48,7 @@ public sealed class The_server_of_another_place : ClusterTest
         var random = new Random();
         for (var round = 1; round <= Rounds; round++)
         {
-            // The first half before the cluster is founded, the second after a crash of the running server.
+            // The first half of the rounds runs before the bootstrap, and the second half after a crash of PostgreSQL.
             if (round > Rounds / 2)
             {
                 Lead(folder, node.DataDirectory);
@@ -60,16 +62,19 @@ public sealed class The_server_of_another_place : ClusterTest
             await node.KillAgentAsync();
             Assert.True(
                 watched.Writable == TimeSpan.Zero,
-                $"round {round}: the server of the old place was writable for {watched.Writable}"
+                $"Round {round}: a server in the old data directory was writable for {watched.Writable}."
             );
         }
 
         Measured.Note(
-            $"{Rounds} rounds with a configuration that leads to another server: writable there without the leader key",
+            $"time writable in the old data directory, in {Rounds} rounds with a stale data_directory",
             watched.Writable,
             "0 s"
         );
-        Assert.False(File.Exists(Path.Combine(old, "postmaster.opts")), "a server was started in the old place");
+        Assert.False(
+            File.Exists(Path.Combine(old, "postmaster.opts")),
+            "A server was started in the old data directory."
+        );
         Assert.Contains($"sets data_directory = '{old}'", node.LastLog(1000), StringComparison.Ordinal);
 
         Lead(folder, node.DataDirectory);
@@ -78,7 +83,9 @@ public sealed class The_server_of_another_place : ClusterTest
         Assert.Equal(node.DataDirectory, await node.QueryAsync("SHOW data_directory"));
     }
 
-    /// <summary>As a service manager does it: whenever the agent ends, it is started again.</summary>
+    /// <summary>
+    /// Restarts the agent whenever it exits, as systemd would, until <paramref name="during"/> has passed.
+    /// </summary>
     private static async Task StartedAgainAsync(AgentProcess node, TimeSpan during)
     {
         var began = Stopwatch.GetTimestamp();
@@ -89,11 +96,14 @@ public sealed class The_server_of_another_place : ClusterTest
                 node.Start();
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(10), TestContext.Current.CancellationToken); // the time that a round lasts
+            await Task.Delay(TimeSpan.FromMilliseconds(10), TestContext.Current.CancellationToken);
         } while (Stopwatch.GetElapsedTime(began) < during);
     }
 
-    /// <summary>The line that Debian's tools write, in the file that PostgreSQL reads: the agent renames it with its first start.</summary>
+    /// <summary>
+    /// Writes <c>data_directory</c> as Debian's tools do. The agent renames the file to <c>postgresql.base.conf</c> at
+    /// its first start.
+    /// </summary>
     private static void Lead(string folder, string dataDirectory)
     {
         var renamed = Path.Combine(folder, "postgresql.base.conf");
@@ -102,7 +112,9 @@ public sealed class The_server_of_another_place : ClusterTest
         ServiceUser.Own(file);
     }
 
-    /// <summary>Looks all the time whether a server there accepts writes: by what its postmaster writes into its pid file.</summary>
+    /// <summary>
+    /// Polls <c>postmaster.pid</c> in a data directory, and adds up the time during which a server there is ready.
+    /// </summary>
     private sealed class OldPlace : IDisposable
     {
         private readonly string _pidFile;
@@ -153,7 +165,7 @@ public sealed class The_server_of_another_place : ClusterTest
             }
             catch (IOException)
             {
-                return false; // it was removed at this moment
+                return false; // the file has just been removed
             }
         }
     }

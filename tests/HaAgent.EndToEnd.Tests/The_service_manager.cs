@@ -1,10 +1,13 @@
+using System.Globalization;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>What systemd is promised by <c>Type=notify-reload</c> and <c>WatchdogSec=</c>.</summary>
+/// <summary>
+/// Tests the notifications that systemd expects with <c>Type=notify-reload</c> and <c>WatchdogSec=</c>.
+/// </summary>
 public sealed class The_service_manager : ClusterTest
 {
     private static readonly ClusterOptions Options = new()
@@ -16,7 +19,7 @@ public sealed class The_service_manager : ClusterTest
         RetryTimeoutSeconds = 3,
     };
 
-    /// <summary>As in the unit.</summary>
+    /// <summary>The value in the packaged unit file.</summary>
     private static readonly TimeSpan WatchdogSec = TimeSpan.FromSeconds(120);
 
     [Fact]
@@ -27,7 +30,7 @@ public sealed class The_service_manager : ClusterTest
         Node.Start(manager.Environment(WatchdogSec));
         var ready = await manager.NextAsync("that it is ready", 0, Soon, n => n.Is("READY"));
 
-        // What it is and what it decided: there is no such sentence before the first turn has come to its end.
+        // The status contains the role and the last decision, so it exists only after the first cycle.
         Assert.Contains(": ", ready["STATUS"], StringComparison.Ordinal);
         Assert.StartsWith("uninitialized, ", ready["STATUS"], StringComparison.Ordinal);
         Assert.True(manager.Taken[0].Is("WATCHDOG"), manager.Taken[0].ToString());
@@ -50,13 +53,13 @@ public sealed class The_service_manager : ClusterTest
         Cluster.Nodes[0].Start(first.Environment(WatchdogSec));
         await Cluster.WaitForLeaderAsync(Cluster.Nodes[0], Patience);
         Cluster.Nodes[1].Start(second.Environment(WatchdogSec));
-        await second.NextAsync("that it follows", 0, Patience, n =>
+        await second.NextAsync("that it is a replica", 0, Patience, n =>
             n["STATUS"] == "replica, running: no action. I am (b), a secondary, and following a leader (a)"
         );
 
         var mark = second.Count;
         Assert.Equal(0, await Cluster.Nodes[0].StopAsync(Patience));
-        await second.NextAsync("that it leads", mark, Patience, n =>
+        await second.NextAsync("that it is the leader", mark, Patience, n =>
             n["STATUS"] == "primary, running: no action. I am (b), the leader with the lock"
         );
         await AssertWritableAsync("b");
@@ -69,15 +72,15 @@ public sealed class The_service_manager : ClusterTest
         await Cluster.Store.KillAllAsync();
         await using var manager = Listen();
         Node.Start(manager.Environment(WatchdogSec));
-        var ready = await manager.NextAsync("that it is ready without a store", 0, Soon, n => n.Is("READY"));
+        var ready = await manager.NextAsync("that it is ready without the DCS", 0, Soon, n => n.Is("READY"));
         Assert.StartsWith("waiting on etcd (", ready["STATUS"], StringComparison.Ordinal);
         await AssertSignsOfLifeAsync(manager, 2);
 
-        // A reload is answered in this state too.
+        // A reload also completes in this state.
         await AssertReloadAsync(manager);
 
         Cluster.Store.StartAll();
-        await manager.NextAsync("that it leads", ready.Order, Patience, n =>
+        await manager.NextAsync("that it is the leader", ready.Order, Patience, n =>
             n["STATUS"]?.Contains("the leader with the lock", StringComparison.Ordinal) == true
         );
         Assert.Equal(2, manager.Taken.Count(n => n.Is("READY")));
@@ -96,22 +99,25 @@ public sealed class The_service_manager : ClusterTest
         await AssertSignsOfLifeAsync(manager, 5);
         await AssertWritableAsync(Node.Name);
 
-        // An agent that comes back above a running server, without a store.
+        // The agent restarts during the outage while its server is running.
         await Node.KillAgentAsync();
         var mark = manager.Count;
         Node.Start(manager.Environment(WatchdogSec));
         await manager.NextAsync("that it is ready again", mark, Soon, n => n.Is("READY"));
         await AssertSignsOfLifeAsync(manager, 5);
 
-        // The lease has run out: this node writes no more, and is as alive as before.
-        await Eventually.HoldsAsync("the node is not writable any more", Patience, async () =>
+        // After the lease expires, the node is read-only but the agent still sends pings.
+        await Eventually.HoldsAsync("the node is no longer writable", Patience, async () =>
             !await Node.IsWritableAsync()
         );
         await AssertSignsOfLifeAsync(manager, 5);
         Assert.True(Node.IsRunning);
     }
 
-    /// <remarks>The unit has <c>RestartSec=100ms</c>, for the sake of a server that runs.</remarks>
+    /// <summary>
+    /// The unit has <c>RestartSec=100ms</c>, so that a running server is not left without an agent. The agent must
+    /// therefore delay its exit after a failed start, or systemd would restart it in a tight loop.
+    /// </summary>
     [Fact]
     public async Task Is_kept_from_starting_without_a_pause_what_refuses_to_start()
     {
@@ -137,9 +143,11 @@ public sealed class The_service_manager : ClusterTest
         await Cluster.WaitForLeaderAsync(Patience);
 
         var first = await AssertReloadAsync(manager);
-        Assert.StartsWith("primary, running: ", first["STATUS"], StringComparison.Ordinal); // the cycle may be waiting for etcd just now
 
-        // A mistake in the file ends the reload as well: the manager must not wait for what will not come.
+        // Check only the role and the state, because the cycle may be waiting for etcd at this moment.
+        Assert.StartsWith("primary, running: ", first["STATUS"], StringComparison.Ordinal);
+
+        // A reload must also end if the file is invalid, or systemd would keep waiting for it.
         await File.AppendAllTextAsync(Node.ConfigurationFile, "postgresql: [\n", TestContext.Current.CancellationToken);
         await AssertReloadAsync(manager);
         await AssertWritableAsync(Node.Name);
@@ -185,12 +193,13 @@ public sealed class The_service_manager : ClusterTest
     private static async Task AssertSignsOfLifeAsync(NotifySocket manager, int count)
     {
         var mark = manager.Count;
-        await Eventually.HoldsAsync($"{count} more turns are told", Patience, () =>
+        await Eventually.HoldsAsync($"the agent has sent {count} more watchdog pings", Patience, () =>
             manager.Taken.Skip(mark).Count(n => n.Is("WATCHDOG")) >= count
         );
     }
 
-    /// <returns>The word that the reload has ended.</returns>
+    /// <summary>Sends SIGHUP and checks the notifications.</summary>
+    /// <returns>The notification that ends the reload.</returns>
     private async Task<Notification> AssertReloadAsync(NotifySocket manager)
     {
         var (mark, before) = (manager.Count, NotifySocket.Now);
@@ -198,15 +207,15 @@ public sealed class The_service_manager : ClusterTest
         var ended = await manager.NextAsync("that the reload has ended", mark, Soon, n => n.Is("READY"));
         var began = Assert.Single(manager.Taken.Skip(mark), n => n.Is("RELOADING"));
         Assert.True(began.Order < ended.Order, $"{began} came after {ended}");
-        var dated = long.Parse(began["MONOTONIC_USEC"] ?? "", System.Globalization.CultureInfo.InvariantCulture);
+        var dated = long.Parse(began["MONOTONIC_USEC"] ?? "", CultureInfo.InvariantCulture);
         Assert.InRange(dated, before, began.MonotonicMicroseconds);
         return ended;
     }
 
-    /// <summary>Those of these variables that the server has inherited.</summary>
+    /// <summary>Returns those of the environment variables that PostgreSQL has inherited.</summary>
     private IEnumerable<string> VariablesOfPostgres(params string[] names)
     {
-        var postmaster = Node.PostmasterPid() ?? throw new InvalidOperationException("No server runs.");
+        var postmaster = Node.PostmasterPid() ?? throw new InvalidOperationException("PostgreSQL is not running.");
         var variables = File.ReadAllText($"/proc/{postmaster}/environ").Split('\0');
         Assert.Contains(variables, variable => variable.StartsWith("PATH=", StringComparison.Ordinal));
         return names.Where(name =>

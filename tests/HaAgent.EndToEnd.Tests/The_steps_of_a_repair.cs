@@ -4,7 +4,9 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>A primary comes back with a table that its successor has never had, and pg_rewind does not help.</summary>
+/// <summary>
+/// A former primary returns with a table that its successor does not have, and pg_rewind fails or is disabled.
+/// </summary>
 public class The_steps_of_a_repair : ClusterTest
 {
     [Theory]
@@ -39,7 +41,7 @@ public class The_steps_of_a_repair : ClusterTest
 
         old.Start();
         await Eventually.HoldsAsync(
-            $"{old.Name} says what is wrong, and was never called healthy",
+            $"{old.Name} reports the problem without ever passing its health check",
             Patience,
             async () =>
             {
@@ -49,7 +51,7 @@ public class The_steps_of_a_repair : ClusterTest
                     && status.ToJsonString().Contains(trouble, StringComparison.Ordinal);
             }
         );
-        await Eventually.HoldsAsync("list and metrics say so", Patience, async () =>
+        await Eventually.HoldsAsync("haagentctl list and the metrics report the problem", Patience, async () =>
             (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(trouble, StringComparison.Ordinal)
             && (await old.Rest.GetAsync("/metrics"))
                 .Body.Split('\n')
@@ -60,16 +62,20 @@ public class The_steps_of_a_repair : ClusterTest
         );
         if (usesRewind)
         {
-            // The recovery before the rewind has left a checkpoint behind the fork. Once PostgreSQL knows of the new timeline, it refuses to start from that.
-            await Eventually.HoldsAsync("it has fetched the new history", Patience, () =>
+            // The crash recovery before the rewind wrote a checkpoint after the fork point. Once PostgreSQL has the new
+            // timeline's history file, it refuses to start from that checkpoint.
+            await Eventually.HoldsAsync("the node has fetched the new history file", Patience, () =>
                 File.Exists(Path.Combine(old.DataDirectory, "pg_wal", "00000002.history"))
             );
             await old.StopAsync(Patience);
             old.Start();
-            await Eventually.HoldsAsync("it says so again, although PostgreSQL does not start", Patience, async () =>
-                await old.Rest.StatusAsync() is { } status
-                && (string?)status["state"] == "start failed"
-                && status.ToJsonString().Contains(trouble, StringComparison.Ordinal)
+            await Eventually.HoldsAsync(
+                "the node reports the problem although PostgreSQL does not start",
+                Patience,
+                async () =>
+                    await old.Rest.StatusAsync() is { } status
+                    && (string?)status["state"] == "start failed"
+                    && status.ToJsonString().Contains(trouble, StringComparison.Ordinal)
             );
         }
         else
@@ -117,13 +123,16 @@ public class The_steps_of_a_repair : ClusterTest
         Assert.Equal(503, await old.Rest.CheckAsync("/read-only"));
 
         await Cluster.Store.KillAllAsync();
-        await Eventually.HoldsAsync("it has lost etcd", Patience, async () =>
+        await Eventually.HoldsAsync("the node reports that the DCS is unavailable", Patience, async () =>
             (await old.ReasonAsync())?.Contains("DCS is not accessible", StringComparison.Ordinal) == true
         );
         Assert.Equal(503, await old.Rest.CheckAsync("/replica"));
     }
 
-    /// <returns>The member that has the leader key now. The host of the old leader is down.</returns>
+    /// <summary>
+    /// Writes a table that only <paramref name="old"/> has, kills its host, and lets the other member take over.
+    /// </summary>
+    /// <returns>The member that now holds the leader lock.</returns>
     private async Task<AgentProcess> DivergeAsync(AgentProcess old)
     {
         var successor = Cluster.Nodes.Single(node => node != old);

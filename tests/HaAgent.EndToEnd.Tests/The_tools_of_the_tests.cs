@@ -5,7 +5,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests;
 
-/// <summary>What judges the agents must itself be able to find a fault.</summary>
+/// <summary>
+/// Tests the test harness itself, in particular that it can detect the faults that the other tests rely on it to
+/// detect.
+/// </summary>
 public class The_tools_of_the_tests
 {
     [Fact]
@@ -82,13 +85,13 @@ public class The_tools_of_the_tests
                 WorkingFolder = folder.Path,
             }
         );
-        await Eventually.HoldsAsync("the child has written what it was given", TimeSpan.FromSeconds(5), () =>
+        await Eventually.HoldsAsync("the child has printed its argument", TimeSpan.FromSeconds(5), () =>
             child.LastOutput() == "it's \"quoted\" $HOME"
         );
         Assert.Equal(2, LinuxProcesses.WorkingBelow(folder.Path).Count);
 
         child.Freeze();
-        await Eventually.HoldsAsync("every process of the child stands still", TimeSpan.FromSeconds(5), () =>
+        await Eventually.HoldsAsync("every process of the session is suspended", TimeSpan.FromSeconds(5), () =>
             LinuxProcesses.OfSession(child.Pid).All(p => p.State == 'T')
         );
         await child.KillSessionAsync();
@@ -99,9 +102,9 @@ public class The_tools_of_the_tests
     [Fact]
     public async Task Three_members_of_etcd_survive_the_loss_of_their_leader()
     {
-        await using var store = await EtcdServers.StartAsync(new() { Members = 3 });
+        await using var store = await EtcdServers.StartAsync(new EtcdSetup { Members = 3 });
         await (await store.LeaderAsync()).KillAsync();
-        await Eventually.HoldsAsync("a linearizable read is answered", TimeSpan.FromSeconds(15), async () =>
+        await Eventually.HoldsAsync("a linearizable read succeeds", TimeSpan.FromSeconds(15), async () =>
             await store.ReadAsync("/nothing") is null
         );
         store.StartAll();
@@ -112,9 +115,9 @@ public class The_tools_of_the_tests
     public async Task A_condition_that_never_holds_is_reported_in_its_own_words()
     {
         var e = await Assert.ThrowsAsync<TimeoutException>(() =>
-            Eventually.HoldsAsync("pigs fly", TimeSpan.FromMilliseconds(50), () => false)
+            Eventually.HoldsAsync("the impossible happens", TimeSpan.FromMilliseconds(50), () => false)
         );
-        Assert.Contains("pigs fly", e.Message, StringComparison.Ordinal);
+        Assert.Contains("the impossible happens", e.Message, StringComparison.Ordinal);
     }
 
     private static WitnessedWrite Write(string node, int timeline, long sent, long acknowledged) =>

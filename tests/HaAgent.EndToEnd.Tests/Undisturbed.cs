@@ -1,8 +1,8 @@
 namespace HaAgent.EndToEnd.Tests;
 
 /// <summary>
-/// The tests that measure, or that load the whole machine: one after the other, when all others are through. The others mostly wait
-/// for a lease to end, and do so side by side.
+/// The collection of tests that measure times or load the whole machine. They run one at a time, after all other tests.
+/// The other tests mostly wait for leases to expire, so they run in parallel.
 /// </summary>
 [CollectionDefinition(nameof(Undisturbed), DisableParallelization = true)]
 public sealed class Undisturbed;

@@ -44,7 +44,7 @@ public class UnreadableRecordTests : ClusterTest
         await WriteAsync("members/ghost", Surrogate);
         await WriteAsync("members/\u001b[2J\nforged", "{}");
 
-        // Two names that are not UTF-8, and that a lenient decoder takes for the same name.
+        // Write two names that are not valid UTF-8, and that a lenient decoder would treat as the same name.
         foreach (var lastByte in (string[])["376", "377"])
         {
             var put =

@@ -1,11 +1,14 @@
 using System.Globalization;
 
-/// <summary>Runs in an agent before its <c>Main</c>, and fills its thread pool when told to.</summary>
+/// <summary>Runs inside an agent before its <c>Main</c> method, and occupies its thread pool on request.</summary>
 /// <remarks>
-/// <c>DOTNET_STARTUP_HOOKS</c> names this assembly; the runtime prescribes the class's name and that it has no namespace.
-/// <c>HAAGENT_TEST_POOL</c> is the path of a named pipe. A number written there is that many work items, each of which
-/// holds a pool thread until the writer closes the pipe; <c>all</c> is more than the pool has threads, and lets it have
-/// no more. How many hold one at the moment is in the file of that name with <c>.running</c> behind it.
+/// <c>DOTNET_STARTUP_HOOKS</c> names this assembly. The runtime requires this class name, without a namespace.
+/// <para>
+/// <c>HAAGENT_TEST_POOL</c> is the path of a named pipe. If a test writes a number to it, that many work items each
+/// block a pool thread until the test closes the pipe. If it writes <c>all</c>, the pool is kept from growing and all
+/// of its threads are blocked. The current number of blocked threads is written to a file whose path is that of the
+/// pipe plus <c>.running</c>.
+/// </para>
 /// </remarks>
 internal static class StartupHook
 {
@@ -28,20 +31,18 @@ internal static class StartupHook
     private static void Listen(string pipe)
     {
         using var words = new StreamReader(new FileStream(pipe, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-        var count =
-            words.ReadLine() is var word && word == "all"
-                ? LimitPool() + More
-                : int.Parse(word!, CultureInfo.InvariantCulture); // the test opens the pipe to write a word
+        var word = words.ReadLine()!; // the test always writes one line
+        var count = word == "all" ? LimitPool() + More : int.Parse(word, CultureInfo.InvariantCulture);
         for (var i = 0; i < count; i++)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(static _ => Hold(), null);
+            ThreadPool.UnsafeQueueUserWorkItem(static _ => Hold(), state: null);
         }
 
         words.ReadToEnd();
         Released.Set();
     }
 
-    /// <summary>No threads beyond those that the agent has asked for. How many these are.</summary>
+    /// <summary>Limits the pool to the minimum size that the agent has configured, and returns that size.</summary>
     private static int LimitPool()
     {
         ThreadPool.GetMinThreads(out var workers, out _);
@@ -53,7 +54,7 @@ internal static class StartupHook
     private static void Hold()
     {
         Report(+1);
-        Released.WaitOne(); // not a task's wait: that one would make the pool grow by itself
+        Released.WaitOne(); // waiting on a task instead would make the pool add threads
         Report(-1);
     }
 

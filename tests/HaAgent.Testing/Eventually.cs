@@ -4,10 +4,10 @@ using Npgsql;
 
 namespace HaAgent.Testing;
 
-/// <summary>Waiting for a condition, with a deadline and a sentence that says what was waited for. The only place that pauses.</summary>
+/// <summary>Polls for a condition until a timeout. Tests use this class instead of fixed delays.</summary>
 /// <remarks>
-/// A condition that fails because its server is not there yet (connection refused, starting up, timed out) counts as not fulfilled,
-/// and its last message becomes part of the report. Every other exception ends the wait at once.
+/// A transient error, such as a refused connection or a server that is still starting, counts as "not yet", and the
+/// last such error is included in the timeout message. Any other exception ends the wait immediately.
 /// </remarks>
 public static class Eventually
 {
@@ -15,10 +15,10 @@ public static class Eventually
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeProvider Clock = TimeProvider.System;
 
-    /// <summary>Waits until <paramref name="condition"/> holds.</summary>
-    /// <param name="what">What is waited for, as a clause: "b streams from a".</param>
-    /// <returns>How long it took.</returns>
-    /// <exception cref="TimeoutException">It did not hold within <paramref name="within"/>.</exception>
+    /// <summary>Waits until <paramref name="condition"/> is true.</summary>
+    /// <param name="what">The expected state, for the timeout message: "b streams from a".</param>
+    /// <returns>How long the wait took.</returns>
+    /// <exception cref="TimeoutException">The condition did not become true in time.</exception>
     public static async Task<TimeSpan> HoldsAsync(
         string what,
         TimeSpan within,
@@ -39,8 +39,10 @@ public static class Eventually
         CancellationToken stop = default
     ) => HoldsAsync(what, within, () => Task.FromResult(condition()), stop);
 
-    /// <summary>Waits until <paramref name="attempt"/> returns something, and returns that.</summary>
-    /// <exception cref="TimeoutException">It returned nothing within <paramref name="within"/>.</exception>
+    /// <summary>
+    /// Waits until <paramref name="attempt"/> returns a value other than null, and returns that value.
+    /// </summary>
+    /// <exception cref="TimeoutException">No value was returned in time.</exception>
     public static async Task<T> YieldsAsync<T>(
         string what,
         TimeSpan within,
@@ -71,17 +73,23 @@ public static class Eventually
 
             if (Clock.GetElapsedTime(started) >= within)
             {
-                throw new TimeoutException($"Waited {within.TotalSeconds:0.#} s in vain: {what}{obstacle}.");
+                throw new TimeoutException(
+                    $"Timed out after {within.TotalSeconds:0.#} s waiting until {what}{obstacle}."
+                );
             }
 
-            // A question that logs in to PostgreSQL is expensive. Asked without rest, it takes the processors from what it waits for.
+            // Wait longer after an expensive attempt, such as a login to PostgreSQL. Polling without a delay would take
+            // CPU time from the processes that the test is waiting for.
             var rest = Math.Clamp(3 * Clock.GetElapsedTime(asked).Ticks, Pause.Ticks, LongestPause.Ticks);
             await Task.Delay(TimeSpan.FromTicks(rest), Clock, stop);
         }
     }
 
-    /// <summary>Watches that <paramref name="condition"/> holds the whole time, for what must <em>not</em> happen.</summary>
-    /// <exception cref="InvalidOperationException">It did not hold at some moment.</exception>
+    /// <summary>
+    /// Checks that <paramref name="condition"/> stays true for a period. Use it to verify that something does not
+    /// happen.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The condition was false in one of the polls.</exception>
     public static async Task KeepsHoldingAsync(
         string what,
         TimeSpan during,
@@ -94,14 +102,18 @@ public static class Eventually
         {
             if (!await condition())
             {
-                throw new InvalidOperationException($"Stopped holding after {elapsed.TotalSeconds:0.00} s: {what}.");
+                throw new InvalidOperationException(
+                    $"The condition became false after {elapsed.TotalSeconds:0.00} s: {what}."
+                );
             }
 
             await Task.Delay(Pause, Clock, stop);
         }
     }
 
-    /// <summary>Waits until <paramref name="after"/> has passed since <paramref name="timestamp"/> (of the system's TimeProvider).</summary>
+    /// <summary>
+    /// Waits until <paramref name="after"/> has passed since a <see cref="TimeProvider.System"/> timestamp.
+    /// </summary>
     public static Task ReachedAsync(long timestamp, TimeSpan after, CancellationToken stop = default) =>
         HoldsAsync(
             $"{after.TotalSeconds:0.#} s have passed",

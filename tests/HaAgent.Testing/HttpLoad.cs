@@ -3,12 +3,12 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing;
 
-/// <summary>A run of <c>wrk</c>, an HTTP load generator.</summary>
-/// <param name="Rate">Answers a second, as printed.</param>
-/// <param name="Median">The time within which half of the answers came, as printed.</param>
-/// <param name="Within">The time within which 99 of 100 answers came, as printed.</param>
-/// <param name="Errors">Its lines about connections that failed or timed out, and about answers other than 2xx and 3xx; empty when
-/// there were none.</param>
+/// <summary>
+/// The result of a run of <c>wrk</c>, an HTTP load generator. The values are the text that it printed.
+/// </summary>
+/// <param name="Errors">
+/// The lines about socket errors and about responses other than 2xx and 3xx, or an empty string if there were none.
+/// </param>
 public sealed record HttpLoad(string Rate, string Median, string Within, string Errors)
 {
     public static async Task<HttpLoad> RunAsync(string url, int connections = 8, int seconds = 4)

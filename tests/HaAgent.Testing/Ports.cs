@@ -4,14 +4,17 @@ using System.Net.Sockets;
 
 namespace HaAgent.Testing;
 
-/// <summary>Free TCP ports of the loopback, leased so that test runs beside each other never pick the same.</summary>
+/// <summary>Allocates free TCP ports, so that concurrent test runs never choose the same one.</summary>
 /// <remarks>
-/// Below the kernel's ephemeral range, so no outgoing connection takes one between the choice and the use. A lease is a locked file:
-/// it ends with the process at the latest.
+/// The ports are below the kernel's ephemeral range, so an outgoing connection cannot take one before it is used. A
+/// port is leased by locking a file, so the lease ends at the latest when the process exits.
 /// </remarks>
 public static class Ports
 {
-    /// <summary>Each user has a folder of leases. Tests that have given up root's rights run beside those that have not, so they get other ports.</summary>
+    /// <summary>
+    /// The start of the port range. Each user has a separate lock directory, and tests that have dropped root's
+    /// privileges run concurrently with tests that have not, so the two groups need separate ranges.
+    /// </summary>
     private static readonly int First = Environment.UserName == "root" ? 20000 : 26000;
     private static readonly int Last = First + 5999;
 
@@ -24,8 +27,10 @@ public static class Ports
     private static readonly Dictionary<int, FileStream> Leases = [];
     private static int _next = Random.Shared.Next(First, Last);
 
-    /// <summary>A port on which nothing listens, kept for this process until <see cref="Release"/> or its end.</summary>
-    /// <param name="preferred">Taken when it is free: the demo likes the well-known ones.</param>
+    /// <summary>
+    /// Reserves a free port for this process until <see cref="Release"/> is called or the process exits.
+    /// </summary>
+    /// <param name="preferred">A port to use if it is free. The demo prefers the well-known ports.</param>
     public static int Lease(int? preferred = null)
     {
         lock (Gate)
@@ -60,7 +65,7 @@ public static class Ports
         }
     }
 
-    /// <summary>Whether something could listen on this port of all addresses now.</summary>
+    /// <summary>Returns whether a server could listen on this port on all addresses.</summary>
     public static bool IsFree(int port)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -87,7 +92,7 @@ public static class Ports
         FileStream? file = null;
         try
         {
-            // FileShare.None is an advisory lock on the open file: it vanishes with the process, however that ends.
+            // FileShare.None takes an advisory lock, which the kernel releases when the process exits for any reason.
             var path = Path.Combine(LeaseFolder, port.ToString(CultureInfo.InvariantCulture));
             file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             if (!IsFree(port))

@@ -2,10 +2,12 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing;
 
-/// <summary>A folder for one test: below the run's own, owned by the user the servers run as, removed at the end.</summary>
+/// <summary>
+/// A temporary directory for one test. <see cref="ServiceUser"/> owns it, and disposing it deletes it.
+/// </summary>
 /// <remarks>
-/// <c>HAAGENT_TEST_ROOT</c> names the run's folder, which <c>build.sh</c> creates and searches for processes left behind. With
-/// <c>HAAGENT_TEST_KEEP</c> set nothing is removed.
+/// It is created in <c>HAAGENT_TEST_ROOT</c>, which <c>build.sh</c> creates and later searches for leaked processes. If
+/// <c>HAAGENT_TEST_KEEP</c> is set, the directory is not deleted.
 /// </remarks>
 public sealed class TempFolder : IDisposable
 {
@@ -20,27 +22,32 @@ public sealed class TempFolder : IDisposable
 
     private TempFolder(string path) => Path = path;
 
-    /// <summary>Short: a Unix socket's path has room for 107 characters.</summary>
+    /// <summary>The path. It is kept short, because the path of a Unix socket is limited to 107 characters.</summary>
     public string Path { get; }
 
-    /// <summary>Where all folders of this run are: the one named by the caller, or the system's own for temporary files.</summary>
+    /// <summary>
+    /// The parent of all such directories: <c>HAAGENT_TEST_ROOT</c>, or else the system's temporary directory.
+    /// </summary>
     public static string Root =>
         Environment.GetEnvironmentVariable("HAAGENT_TEST_ROOT") is { Length: > 0 } root
             ? root
             : System.IO.Path.GetTempPath();
 
-    /// <param name="label">A few letters that tell what it is for.</param>
-    /// <param name="withSpace">Its path contains a space and a quote, as an operator's may.</param>
+    /// <summary>Creates a directory with a random name.</summary>
+    /// <param name="label">A few letters that identify its purpose.</param>
+    /// <param name="withSpace">Whether to put a space and a quote into the name.</param>
     public static TempFolder Create(string label, bool withSpace = false)
     {
         var name = $"ha-{label}{(withSpace ? " it's " : "-")}{System.IO.Path.GetRandomFileName()[..6]}";
         return new TempFolder(ServiceUser.CreateFolder(System.IO.Path.Combine(Root, name), OwnerWritesAllRead));
     }
 
-    /// <summary>A folder inside, created and owned likewise.</summary>
+    /// <summary>Creates a subdirectory with the same owner and mode, and returns its path.</summary>
     public string Subfolder(string name) => CreateIn(Path, name);
 
-    /// <summary>The same in any folder.</summary>
+    /// <summary>
+    /// Creates a directory that <see cref="ServiceUser"/> owns in any parent directory, and returns its path.
+    /// </summary>
     public static string CreateIn(string folder, string name) =>
         ServiceUser.CreateFolder(System.IO.Path.Combine(folder, name), OwnerWritesAllRead);
 
@@ -50,7 +57,7 @@ public sealed class TempFolder : IDisposable
     {
         if (Environment.GetEnvironmentVariable("HAAGENT_TEST_KEEP") is null or "")
         {
-            // A killed server may still be writing its last file while we remove the folder: then once more.
+            // A killed server may still be writing its last file, so retry if the deletion fails.
             for (var attempt = 0; Directory.Exists(Path); attempt++)
             {
                 try

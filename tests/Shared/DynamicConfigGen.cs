@@ -87,7 +87,7 @@ internal static class DynamicConfigGen
         ("create_replica_methods", Methods)
     );
 
-    /// <summary>Always a JSON object; its keys may repeat.</summary>
+    /// <summary>Generates a JSON object, whose keys may repeat.</summary>
     public static Gen<string> Document { get; } =
         Mapping(
             ("ttl ttl loop_wait retry_timeout", Value("""1 3 5 10 "20" 30.5 3600 43199 86400""")),
@@ -110,7 +110,11 @@ internal static class DynamicConfigGen
     private static Gen<string> Section(params (string Names, Gen<string> Value)[] settings) =>
         Gen.Frequency((7, Mapping(settings)), (1, Hostile));
 
-    /// <param name="settings">A name that is listed twice is twice as frequent.</param>
+    /// <summary>Generates a JSON object with a few of the settings, and sometimes with an unknown one.</summary>
+    /// <param name="settings">
+    /// Setting names, separated by spaces, with the generator of their values. A name that is listed twice is chosen
+    /// twice as often.
+    /// </param>
     private static Gen<string> Mapping(params (string Names, Gen<string> Value)[] settings)
     {
         var known = settings

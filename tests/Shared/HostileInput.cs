@@ -2,7 +2,7 @@ using CsCheck;
 
 namespace HaAgent;
 
-/// <summary>Generates nearly valid DCS records, JSON documents and dates with hostile leaves.</summary>
+/// <summary>Generates nearly valid DCS records, JSON documents and dates that contain some hostile values.</summary>
 internal static class HostileInput
 {
     /// <summary>Raw text, which need not be valid Unicode.</summary>
@@ -200,10 +200,12 @@ internal static class HostileInput
 
     public static Gen<string> OneOf(params string[] texts) => Gen.Int[0, texts.Length - 1].Select(i => texts[i]);
 
-    /// <summary>One of the words as a JSON string.</summary>
+    /// <summary>Generates one of the texts as a JSON string.</summary>
     public static Gen<string> Words(params string[] words) => OneOf([.. words.Select(Quote)]);
 
-    /// <summary>An object in which a few of the fields are missing, repeated, misnamed or hostile.</summary>
+    /// <summary>
+    /// Generates a JSON object in which a few of the fields are missing, repeated, misnamed or hostile.
+    /// </summary>
     public static Gen<string> Object(params (string Name, Gen<string> Valid)[] fields)
     {
         var members = Gen.Const("");
@@ -222,11 +224,13 @@ internal static class HostileInput
         return members.Select(text => $"{{{text.TrimStart(',')}}}");
     }
 
-    /// <summary>Mostly the document; sometimes a part of it, another JSON value, or raw text.</summary>
+    /// <summary>Usually generates the document, and sometimes its first half, another JSON value or raw text.</summary>
     public static Gen<string> Damaged(Gen<string> document) =>
         Gen.Frequency((12, document), (1, document.Select(text => text[..(text.Length / 2)])), (1, Value), (1, Text));
 
-    /// <summary>A JSON string that escapes everything but printable ASCII, even what is not valid Unicode.</summary>
+    /// <summary>
+    /// Returns a JSON string in which everything except printable ASCII is escaped, including invalid Unicode.
+    /// </summary>
     public static string Quote(string text) => "\"" + string.Concat(text.Select(Escape)) + "\"";
 
     private static string Escape(char c) => c is >= ' ' and <= '~' and not ('"' or '\\') ? $"{c}" : $"\\u{(int)c:x4}";

@@ -6,7 +6,7 @@ namespace HaAgent;
 /// <summary>Generates local configurations that are valid except for a few hostile settings.</summary>
 internal static class HostileYaml
 {
-    /// <summary>Is put wherever a secret may end up by mistake. No error message may contain it.</summary>
+    /// <summary>The value that is used for every secret. No error message may contain it.</summary>
     public const string Secret = "hunter2";
 
     private static readonly string[] Scalars =
@@ -64,7 +64,7 @@ internal static class HostileYaml
         "/" + new string('y', 5000),
     ];
 
-    /// <summary>None of them needs a name server: a test must not depend on one.</summary>
+    /// <summary>Addresses that can be checked without DNS, so that the tests do not depend on a name server.</summary>
     private static readonly string[] Addresses =
     [
         "null",

@@ -53,15 +53,15 @@ internal static class Suites
     public static TestSuite PostgresCompatibility { get; } =
         NativeEndToEnd.WithArguments(
             "-class",
-            "*.A_diverged_primary",
+            "*.DivergedPrimaryTests",
             "-class",
-            "*.A_subscription",
+            "*.LogicalSubscriptionTests",
             "-class",
-            "*.Replication_slots",
+            "*.SlotManagementTests",
             "-class",
-            "*.Standby_clusters",
+            "*.TwoDataCenterTests",
             "-class",
-            "*.Starting_a_cluster"
+            "*.NewClusterTests"
         );
 
     /// <summary>100 random histories, and each scripted scenario with one seed.</summary>

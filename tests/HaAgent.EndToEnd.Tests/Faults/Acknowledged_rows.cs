@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.GuardFigures;
 using HaAgent.Testing;
@@ -7,17 +6,12 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Faults;
 
-/// <summary>Three hosts, three members of etcd, a client that remembers what it was promised, and one fault of the leader after the other.</summary>
+/// <summary>
+/// Injects a series of leader faults into a cluster of three hosts and three etcd members, and checks that synchronous
+/// replication loses no acknowledged commit.
+/// </summary>
 public class Acknowledged_rows : ClusterTest, IAsyncLifetime
 {
-    /// <summary>How many faults: one by default, more with <c>./build.sh soak faults</c>. <c>COUNT,SEED</c>.</summary>
-    internal static readonly int[] Wanted =
-    [
-        .. (Environment.GetEnvironmentVariable("HAAGENT_FAULTS") is { Length: > 0 } given ? given : "1,4")
-            .Split(',')
-            .Select(number => int.Parse(number, CultureInfo.InvariantCulture)),
-    ];
-
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     private TestNetwork? _network;
@@ -40,7 +34,7 @@ public class Acknowledged_rows : ClusterTest, IAsyncLifetime
         );
         await using var writer = Cluster.StartWriter(Pace);
         await writer.NextAcknowledgementAsync(Soon);
-        foreach (var fault in LeaderFault.Draw(LeaderFault.All, count: Wanted[0], seed: Wanted[1]))
+        foreach (var fault in LeaderFault.Draw(LeaderFault.All))
         {
             await PlayAsync(fault, mode, writer);
         }
@@ -49,13 +43,13 @@ public class Acknowledged_rows : ClusterTest, IAsyncLifetime
         var violations = await Cluster.SecondWriterAsync();
         FigureTable.Count(
             $"synchronous_mode {mode}: acknowledged rows",
-            Wanted[0],
+            LeaderFault.Count,
             writer.Acknowledged.Count,
             "none lost"
         );
         FigureTable.Count(
-            $"synchronous_mode {mode}: writes on two servers at a time",
-            Wanted[0],
+            $"synchronous_mode {mode}: split-brain violations",
+            LeaderFault.Count,
             violations.Count,
             "none"
         );
@@ -74,7 +68,7 @@ public class Acknowledged_rows : ClusterTest, IAsyncLifetime
     private async Task PlayAsync(LeaderFault fault, string mode, WriterClient writer)
     {
         await PromisedAsync();
-        var scene = new Scene(Cluster, _network!, await Cluster.WaitForLeaderAsync(Soon)); // the test has made it
+        var scene = new Scene(Cluster, _network!, await Cluster.WaitForLeaderAsync(Soon));
         var began = Clock.GetTimestamp();
         await fault.Begin(scene);
         await fault.Until(scene);
@@ -85,11 +79,11 @@ public class Acknowledged_rows : ClusterTest, IAsyncLifetime
             $"synchronous_mode {mode}: {fault.Name}",
             1,
             $"{writer.LongestInterruption(began).Length.TotalSeconds:0.0} s without a commit",
-            "printed only"
+            "no limit"
         );
     }
 
-    /// <summary>A commit waits for a standby: before that, a lost leader may take with it what it alone has.</summary>
+    /// <summary>Waits until commits are synchronous. Before that, a failover may legitimately lose commits.</summary>
     private Task PromisedAsync() =>
         Eventually.HoldsAsync("commits wait for a standby", Patience, async () =>
             await Cluster.ReadStoreAsync("sync") is { Value: var text }

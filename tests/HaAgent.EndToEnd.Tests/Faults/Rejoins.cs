@@ -7,14 +7,16 @@ using Npgsql;
 namespace HaAgent.EndToEnd.Tests.Faults;
 
 /// <summary>
-/// How long a leader takes to come back as a replica, whatever has happened to it. Nobody lends a hand: the fault ends, and the service manager starts
-/// what had ended. Replication is asynchronous, so most of them come back with rows of their own.
+/// Measures how long a former leader takes to rejoin as a replica after each kind of fault. The test only removes the
+/// fault and restarts the agent, as systemd would. Replication is asynchronous, so the former leader has usually
+/// diverged.
 /// </summary>
 public class Rejoins : ClusterTest, IAsyncLifetime
 {
     private static readonly LeaderFault[] Faults =
     [
-        .. LeaderFault.All.Where(fault => fault.Name != "etcd loses its majority"), // after which nobody is to come back
+        // A loss of the etcd quorum need not change the leader, so no node would have to rejoin.
+        .. LeaderFault.All.Where(fault => fault.Name != LeaderFault.EtcdQuorumLoss),
         new(
             "the host is lost for two promotions",
             scene => scene.Leader.LoseHostAsync(),
@@ -31,7 +33,7 @@ public class Rejoins : ClusterTest, IAsyncLifetime
 
     private TestNetwork? _network;
 
-    /// <summary><c>./build.sh soak rejoins</c>.</summary>
+    /// <summary>Run this test with <c>./build.sh soak rejoins</c>.</summary>
     [Fact(Explicit = true)]
     public async Task Need_nobody_s_hand()
     {
@@ -45,9 +47,7 @@ public class Rejoins : ClusterTest, IAsyncLifetime
             }
         );
         await using var writer = Cluster.StartWriter(Pace);
-        foreach (
-            var fault in LeaderFault.Draw(Faults, count: Acknowledged_rows.Wanted[0], seed: Acknowledged_rows.Wanted[1])
-        )
+        foreach (var fault in LeaderFault.Draw(Faults))
         {
             await writer.NextAcknowledgementAsync(Patience);
             var scene = new Scene(Cluster, _network, await Cluster.WaitForLeaderAsync(Soon));
@@ -59,8 +59,8 @@ public class Rejoins : ClusterTest, IAsyncLifetime
             FigureTable.Add(
                 $"rejoin after: {fault.Name}",
                 1,
-                $"{TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s until all stream",
-                "printed only"
+                $"{TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s until all replicas stream",
+                "no limit"
             );
         }
 
@@ -85,7 +85,9 @@ public class Rejoins : ClusterTest, IAsyncLifetime
         await scene.Cluster.WaitForLeaderAsync(Patience, otherThan: next);
     }
 
-    /// <summary>Until PostgreSQL panics, for the next WAL file needs room.</summary>
+    /// <summary>
+    /// Fills the leader's disk and writes WAL until PostgreSQL panics because it cannot create a segment.
+    /// </summary>
     private static async Task FillAsync(Scene scene)
     {
         scene.Cluster.VolumeOf(scene.Leader).Fill();
@@ -93,7 +95,7 @@ public class Rejoins : ClusterTest, IAsyncLifetime
         {
             while (true)
             {
-                await A_full_disk.EndWalFileAsync(scene.Leader);
+                await WalSegments.SwitchAsync(scene.Leader);
             }
         });
     }

@@ -3,10 +3,10 @@ using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>A client that writes to one server, and to no other, all the time; and what was acknowledged to it, and when.</summary>
+/// <summary>A client that continuously writes to one server and records when each write was acknowledged.</summary>
 /// <remarks>
-/// On a thread of its own: what it notes waits for no thread of the pool. An acknowledgement is dated when the client has it,
-/// which is after the server gave it: a late client makes the latest one later, never earlier.
+/// It runs on a dedicated thread, so that a busy thread pool cannot delay its timestamps. A timestamp is taken after
+/// the acknowledgement arrives, so a slow client can only make the last write appear later than it was.
 /// </remarks>
 internal sealed class Acknowledgements : IDisposable
 {
@@ -24,7 +24,8 @@ internal sealed class Acknowledgements : IDisposable
     private readonly Thread _thread;
     private volatile bool _dense;
 
-    /// <param name="anew">A connection for each write; else one that is kept for as long as the server keeps it.</param>
+    /// <summary>Starts writing.</summary>
+    /// <param name="anew">Whether to open a new connection for each write instead of keeping one open.</param>
     public Acknowledgements(AgentProcess node, bool anew)
     {
         (_node, _anew) = (node, anew);
@@ -35,7 +36,9 @@ internal sealed class Acknowledgements : IDisposable
 
     public AgentProcess Node => _node;
 
-    /// <summary>Writes often, for the seconds that count; else at a pace that leaves the machine alone.</summary>
+    /// <summary>
+    /// Whether to write at a high rate. Set it only around the deadline, because it loads the machine.
+    /// </summary>
     public bool Dense
     {
         set => _dense = value;
@@ -45,12 +48,14 @@ internal sealed class Acknowledgements : IDisposable
         (_dense, _anew) switch
         {
             (true, false) => TimeSpan.FromMilliseconds(3),
-            (true, true) => TimeSpan.FromMilliseconds(20), // each is a process of the server
+            (true, true) => TimeSpan.FromMilliseconds(20), // each write forks a backend
             (false, false) => TimeSpan.FromMilliseconds(50),
             (false, true) => TimeSpan.FromMilliseconds(500),
         };
 
-    /// <summary>Those that were sent since then (nanoseconds of CLOCK_BOOTTIME), in order.</summary>
+    /// <summary>
+    /// Returns the writes that were sent at or after <paramref name="instant"/>, in nanoseconds of CLOCK_BOOTTIME.
+    /// </summary>
     public IReadOnlyList<WitnessedWrite> Since(long instant)
     {
         lock (_gate)
@@ -70,12 +75,12 @@ internal sealed class Acknowledgements : IDisposable
     {
         var target = new NpgsqlConnectionStringBuilder(node.ConnectionString)
         {
-            // The server's log is not to be filled with what a replica refuses.
+            // Keep the writes that a replica rejects out of the server log.
             Options = "-c log_min_messages=panic -c log_min_error_statement=panic",
         };
         if (anew)
         {
-            target.Host = node.Configuration.RunFolder; // by the socket: no password is worked out for each connection
+            target.Host = node.Configuration.RunFolder; // the Unix socket needs no SCRAM authentication
         }
 
         return target.ConnectionString;
@@ -98,7 +103,7 @@ internal sealed class Acknowledgements : IDisposable
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
             {
-                _stop.Wait(Pace); // no server, or one that ends or begins
+                _stop.Wait(Pace); // the server is down, stopping or starting
             }
         }
     }
@@ -118,7 +123,7 @@ internal sealed class Acknowledgements : IDisposable
         catch (PostgresException e)
             when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
-            // A replica, which one of the two should be.
+            // The node is a replica, as one of the two should be.
         }
     }
 }

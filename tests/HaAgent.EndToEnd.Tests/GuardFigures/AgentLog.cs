@@ -4,12 +4,14 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>What agent and guard of a node have said since this was made.</summary>
+/// <summary>
+/// Parses the fencing messages that a node's agent and lease guard have logged since this object was created.
+/// </summary>
 internal sealed partial class AgentLog(AgentProcess node)
 {
     private readonly long _begin = new FileInfo(node.LogFile).Length;
 
-    /// <summary>Each firing that found a server: how late it began, and until nothing was left.</summary>
+    /// <summary>Returns each time that the lease guard fired and stopped a running server.</summary>
     public IReadOnlyList<Firing> Firings() =>
         [
             .. FiringLine()
@@ -21,7 +23,10 @@ internal sealed partial class AgentLog(AgentProcess node)
                 )),
         ];
 
-    /// <summary>How the agent ended writing: by a <c>Fast</c> or an <c>Immediate</c> stop; by <c>Kill</c>; empty when it did not.</summary>
+    /// <summary>
+    /// Describes how the agent fenced PostgreSQL: <c>Fast</c>, <c>Immediate</c> or <c>Kill</c>. The result is empty if
+    /// it did not fence.
+    /// </summary>
     public string Fences() =>
         string.Join(
             " then ",
@@ -30,7 +35,10 @@ internal sealed partial class AgentLog(AgentProcess node)
                 .Select(found => found.Groups["mode"] is { Success: true, Value: var mode } ? mode : "Kill")
         );
 
-    /// <summary>From the order to end writing until no client was left, or until the agent began to kill; null when it never gave the order.</summary>
+    /// <summary>
+    /// Returns the time from the start of fencing until no client backend was left or the agent resorted to SIGKILL.
+    /// Returns null if the agent did not fence.
+    /// </summary>
     public TimeSpan? FencedAfter() =>
         FenceLine().Match(Text()) is { Success: true } found
             ? TimeSpan.Parse(found.Groups["took"].Value, CultureInfo.InvariantCulture)
@@ -58,7 +66,8 @@ internal sealed partial class AgentLog(AgentProcess node)
     private static partial Regex FenceLine();
 }
 
-/// <param name="Late">After the deadline.</param>
-/// <param name="Took">From the first signal until no process was left.</param>
-/// <param name="Killed">An immediate stop was not enough.</param>
+/// <summary>One firing of the lease guard, as its log message reports it.</summary>
+/// <param name="Late">How long after the deadline the guard started to act.</param>
+/// <param name="Took">The time from the first signal until no PostgreSQL process was left.</param>
+/// <param name="Killed">Whether an immediate shutdown was not enough.</param>
 internal readonly record struct Firing(TimeSpan Late, TimeSpan Took, bool Killed);

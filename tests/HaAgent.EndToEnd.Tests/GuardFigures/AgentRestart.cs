@@ -2,9 +2,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>One round: the leader's agent is killed and started again at once.</summary>
-/// <param name="Took">From the kill until the new agent had a deadline of its own armed and says that it leads.</param>
-/// <param name="Left">From then until the deadline that the dead one had left.</param>
+/// <summary>The result of one round in which the leader's agent is killed and restarted immediately.</summary>
+/// <param name="Took">The time from the kill until the new agent has armed its own deadline and is the leader.</param>
+/// <param name="Left">The time that then remained until the deadline of the killed agent.</param>
 internal sealed record AgentRestart(TimeSpan Took, TimeSpan Left, bool Fired, bool Kept)
 {
     public static async Task<AgentRestart?> RunAsync(Squad squad)
@@ -16,14 +16,14 @@ internal sealed record AgentRestart(TimeSpan Took, TimeSpan Left, bool Fired, bo
         var lease = squad.Watch.Lease(leader);
         leader.Start();
         await Eventually.HoldsAsync(
-            $"the new agent of {leader.Name} leads, with a deadline of its own, or another node does",
+            $"the new agent of {leader.Name} has armed its deadline as leader, or another node is the leader",
             Squad.Patience,
             async () =>
                 (squad.Watch.Word(leader).Deadline > lease.GuardAt && await leader.Rest.CheckAsync("/primary") == 200)
                 || squad.First(squad.Other(leader), began) is not null
         );
         var now = Boottime.Now;
-        return new(
+        return new AgentRestart(
             Boottime.Span(now - began),
             Boottime.Span(lease.GuardAt - now),
             squad.Watch.Firings(leader) > firings || log.Firings().Count > 0,

@@ -3,7 +3,10 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>The clock of agent and guard, in nanoseconds: what was acknowledged and the lease's end are compared on one clock.</summary>
+/// <summary>
+/// CLOCK_BOOTTIME in nanoseconds. The agent and the lease guard use this clock, so the times of writes can be compared
+/// directly with their deadlines.
+/// </summary>
 internal static class Boottime
 {
     public const long Second = 1_000_000_000;
@@ -12,10 +15,10 @@ internal static class Boottime
 
     public static TimeSpan Span(long nanoseconds) => TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
 
-    /// <summary>Returns at <paramref name="instant"/> or a little later; how much later is for the caller to look at.</summary>
+    /// <summary>Waits until <paramref name="instant"/>. It may return somewhat later.</summary>
     public static Task ReachedAsync(long instant) =>
         Eventually.HoldsAsync(
-            "an instant is reached",
+            "the clock reaches the given time",
             TimeSpan.FromTicks(Math.Max(0, Span(instant - Now).Ticks)) + TimeSpan.FromSeconds(60),
             () => Now >= instant
         );

@@ -2,11 +2,15 @@ using System.Globalization;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>How much of the campaign is run: a few rounds by default, all of them with <c>./build.sh soak guard</c>.</summary>
-/// <param name="PastDeadline">Freezes and kills of the agent past the deadline, half of each.</param>
-/// <param name="UpToDeadline">Freezes up to a second before the deadline.</param>
-/// <param name="BusySeconds">How long the processors are busy and memory is short.</param>
-/// <param name="Clusters">Side by side.</param>
+/// <summary>
+/// The size of the lease guard tests: a few rounds by default, and many with <c>./build.sh soak guard</c>.
+/// </summary>
+/// <param name="PastDeadline">Rounds in which the agent is suspended or killed (half each) beyond the deadline.</param>
+/// <param name="UpToDeadline">Rounds in which the agent is suspended until one second before the deadline.</param>
+/// <param name="Restarts">Rounds in which the agent is killed and restarted immediately.</param>
+/// <param name="Switchovers">Rounds with a switchover whose shutdown checkpoint is slow.</param>
+/// <param name="BusySeconds">The duration of the test with CPU and memory pressure.</param>
+/// <param name="Clusters">The number of clusters that run rounds in parallel.</param>
 internal sealed record Counts(
     int PastDeadline,
     int UpToDeadline,
@@ -16,7 +20,7 @@ internal sealed record Counts(
     int Clusters
 )
 {
-    /// <summary>Six numbers in this order, with commas.</summary>
+    /// <summary>The environment variable with the six numbers in the order above, separated by commas.</summary>
     private const string Variable = "HAAGENT_GUARD_FIGURES";
 
     public static Counts Wanted { get; } =
@@ -25,6 +29,6 @@ internal sealed record Counts(
     private static Counts Parse(string text) =>
         text.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture)).ToArray()
             is [var past, var upTo, var restarts, var switchovers, var busy, var clusters]
-            ? new(past, upTo, restarts, switchovers, busy, clusters)
-            : throw new FormatException($"{Variable} takes six numbers, not '{text}'.");
+            ? new Counts(past, upTo, restarts, switchovers, busy, clusters)
+            : throw new FormatException($"{Variable} must contain six numbers, not '{text}'.");
 }

@@ -2,11 +2,15 @@ using System.Globalization;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>The lines of the campaign's result, as they come: on standard output, and in <c>figures.txt</c> beside the logs.</summary>
+/// <summary>
+/// Writes the results of the soak tests line by line, to standard output and to <c>figures.txt</c> in the log
+/// directory.
+/// </summary>
 internal static class FigureTable
 {
-    /// <param name="what">Up to sixty characters.</param>
-    /// <param name="limit">What is promised.</param>
+    /// <summary>Adds a line with the minimum, median, 99th percentile and maximum of some durations.</summary>
+    /// <param name="what">The label, at most 60 characters long.</param>
+    /// <param name="limit">The guaranteed limit, as text.</param>
     public static void Distribution(string what, IReadOnlyCollection<TimeSpan> values, string limit) =>
         Add(what, values.Count, values.Count == 0 ? "none" : Text(values), limit);
 
@@ -29,7 +33,7 @@ internal static class FigureTable
         );
     }
 
-    /// <summary>The smallest value that so much of all does not exceed.</summary>
+    /// <summary>Returns a percentile by the nearest-rank method.</summary>
     private static TimeSpan Rank(TimeSpan[] sorted, double part) => sorted[(int)Math.Ceiling(part * sorted.Length) - 1];
 
     private static string Seconds(TimeSpan value) => value.TotalSeconds.ToString("0.000", CultureInfo.InvariantCulture);

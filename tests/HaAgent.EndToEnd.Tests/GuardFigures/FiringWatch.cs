@@ -4,8 +4,14 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>Looks at the deadline words of some nodes all the time: does any say that it has fired, and how near did its deadline come?</summary>
-/// <remarks>A word that has fired says so until its agent has seen that nothing runs and has given up its key: longer than a look.</remarks>
+/// <summary>
+/// Polls the deadline records of some nodes, to count how often their lease guards fire and to see how close each
+/// deadline comes.
+/// </summary>
+/// <remarks>
+/// Polling misses no firing: a record stays in the fired state until the agent has seen that PostgreSQL is down and has
+/// released the leader lock, which takes longer than the poll interval.
+/// </remarks>
 internal sealed class FiringWatch : IDisposable
 {
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(5);
@@ -14,7 +20,8 @@ internal sealed class FiringWatch : IDisposable
     private readonly ManualResetEventSlim _stop = new();
     private readonly Thread _thread;
 
-    /// <param name="nodes">Each has run, so its word is there.</param>
+    /// <summary>Starts polling.</summary>
+    /// <param name="nodes">Nodes whose agents have been started, so that their deadline records exist.</param>
     public FiringWatch(IEnumerable<AgentProcess> nodes)
     {
         _words = nodes.ToFrozenDictionary(node => node, node => new Watched(DeadlineWord.Watch(FileOf(node))));
@@ -22,21 +29,23 @@ internal sealed class FiringWatch : IDisposable
         _thread.Start();
     }
 
-    public DeadlineWord Word(AgentProcess node) => _words[node].Word;
+    public DeadlineWord Word(AgentProcess node) => _words[node].Record;
 
-    /// <summary>How often the guard of this node has fired.</summary>
-    public int Firings(AgentProcess node) => Volatile.Read(ref _words[node].Firings);
+    /// <summary>Returns how often the lease guard of a node has fired.</summary>
+    public int Firings(AgentProcess node) => Volatile.Read(ref _words[node].FiringCount);
 
-    /// <summary>The least time from a look to a deadline that was still ahead.</summary>
-    public TimeSpan LeastLeft(AgentProcess node) => Boottime.Span(Volatile.Read(ref _words[node].LeastLeft));
+    /// <summary>Returns the shortest time until the deadline that any poll has seen.</summary>
+    public TimeSpan LeastLeft(AgentProcess node) => Boottime.Span(Volatile.Read(ref _words[node].MinTimeToDeadline));
 
-    /// <summary>The lease as the agent armed it last; it must be armed.</summary>
-    public Lease Lease(AgentProcess node)
+    /// <summary>Returns the lease that the agent armed last. The deadline record must be armed.</summary>
+    public ArmedLease Lease(AgentProcess node)
     {
         var word = Word(node);
         var guardAt = word.Deadline
-            ?? throw new InvalidOperationException($"The word of {node.Name} says {word.State}.");
-        return new(guardAt, guardAt + word.Margin);
+            ?? throw new InvalidOperationException(
+                $"The deadline record of {node.Name} is not armed but {word.State}."
+            );
+        return new ArmedLease(guardAt, guardAt + word.Margin);
     }
 
     public void Dispose()
@@ -46,7 +55,7 @@ internal sealed class FiringWatch : IDisposable
         _stop.Dispose();
         foreach (var watched in _words.Values)
         {
-            watched.Word.Dispose();
+            watched.Record.Dispose();
         }
     }
 
@@ -59,7 +68,7 @@ internal sealed class FiringWatch : IDisposable
         {
             foreach (var watched in _words.Values)
             {
-                watched.Look();
+                watched.Poll();
             }
         }
     }
@@ -68,24 +77,25 @@ internal sealed class FiringWatch : IDisposable
     {
         private bool _fired;
 
-        public int Firings;
-        public long LeastLeft = long.MaxValue;
+        public int FiringCount;
+        public long MinTimeToDeadline = long.MaxValue;
 
-        public DeadlineWord Word => word;
+        public DeadlineWord Record => word;
 
-        public void Look()
+        public void Poll()
         {
             var fired = word.State == WordState.Fired;
-            Firings += fired && !_fired ? 1 : 0;
+            FiringCount += fired && !_fired ? 1 : 0;
             _fired = fired;
             if (word.Deadline is { } deadline)
             {
-                LeastLeft = Math.Min(LeastLeft, deadline - Boottime.Now);
+                MinTimeToDeadline = Math.Min(MinTimeToDeadline, deadline - Boottime.Now);
             }
         }
     }
 }
 
-/// <param name="GuardAt">The deadline, nanoseconds of CLOCK_BOOTTIME.</param>
-/// <param name="End">Likewise: from here on the key may be another's.</param>
-internal readonly record struct Lease(long GuardAt, long End);
+/// <summary>The times of a lease, in nanoseconds of CLOCK_BOOTTIME.</summary>
+/// <param name="GuardAt">When the lease guard fires.</param>
+/// <param name="End">When the lease may expire, so that another node can acquire the leader lock.</param>
+internal readonly record struct ArmedLease(long GuardAt, long End);

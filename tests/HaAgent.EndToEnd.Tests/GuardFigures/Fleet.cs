@@ -3,11 +3,13 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>Several clusters on one etcd, so that many rounds, most of which is waiting, fit into little time.</summary>
-/// <remarks>Their times differ: every one is a permitted combination.</remarks>
+/// <summary>
+/// Several clusters that share one etcd and run rounds in parallel, because a round consists mostly of waiting.
+/// </summary>
+/// <remarks>Each cluster has a different valid combination of <c>loop_wait</c> and <c>retry_timeout</c>.</remarks>
 public sealed class Fleet : IAsyncDisposable
 {
-    /// <summary>More than these at a time would make each other's starts slow.</summary>
+    /// <summary>More concurrent starts would slow each other down.</summary>
     private const int StartedAtOnce = 4;
 
     private readonly List<TestCluster> _clusters = [];
@@ -26,10 +28,17 @@ public sealed class Fleet : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs rounds until there are <paramref name="count"/> results, a cluster's one after the other.</summary>
-    /// <param name="round">Null: it was void, because the harness came too late; another takes its place.</param>
-    /// <param name="results">Filled as they come, so that they can be told even when a round has failed.</param>
-    /// <returns>How many were void.</returns>
+    /// <summary>
+    /// Runs rounds on all clusters until there are <paramref name="count"/> results. Each cluster runs one round at a
+    /// time.
+    /// </summary>
+    /// <param name="results">
+    /// Receives each result immediately, so that it can be reported even if a later round fails.
+    /// </param>
+    /// <param name="round">
+    /// Runs a round. It returns null if the test itself was too late, and the round is then repeated.
+    /// </param>
+    /// <returns>The number of discarded rounds.</returns>
     internal async Task<int> RunAsync<T>(int count, List<T> results, Func<Squad, int, Task<T?>> round)
         where T : class
     {
@@ -37,31 +46,32 @@ public sealed class Fleet : IAsyncDisposable
         var squads = _clusters.ConvertAll(cluster => new Squad(cluster));
         try
         {
-            await Task.WhenAll(
-                squads.Select(async squad =>
-                {
-                    for (int index; (index = Interlocked.Increment(ref taken) - 1) < count; )
-                    {
-                        T? result;
-                        while ((result = await round(squad, index)) is null)
-                        {
-                            Assert.InRange(Interlocked.Increment(ref voided), 0, count);
-                        }
-
-                        Measured.Append("rounds.txt", $"{squad.Cluster.Scope} {result}"); // an hour's work is not lost with the process
-                        lock (results)
-                        {
-                            results.Add(result);
-                        }
-                    }
-                })
-            );
+            await Task.WhenAll(squads.Select(RunRoundsAsync));
             Assert.Empty(squads.SelectMany(squad => squad.SecondWriters()));
             return voided;
         }
         finally
         {
             squads.ForEach(squad => squad.Dispose());
+        }
+
+        async Task RunRoundsAsync(Squad squad)
+        {
+            for (int index; (index = Interlocked.Increment(ref taken) - 1) < count; )
+            {
+                T? result;
+                while ((result = await round(squad, index)) is null)
+                {
+                    Assert.InRange(Interlocked.Increment(ref voided), 0, count);
+                }
+
+                // Save each result at once, so that a crash of the test process does not lose an hour of work.
+                Measured.Append("rounds.txt", $"{squad.Cluster.Scope} {result}");
+                lock (results)
+                {
+                    results.Add(result);
+                }
+            }
         }
     }
 
@@ -84,7 +94,7 @@ public sealed class Fleet : IAsyncDisposable
                 Scope = $"fleet{index}",
                 Nodes = 2,
                 Store = _store,
-                Witness = false, // either server has its own clients, who are dated by the guard's clock
+                Witness = false, // these tests use writers with the guard's clock
                 LoopWaitSeconds = 1 + (index % 5),
                 RetryTimeoutSeconds = 3 + (index % 3),
             }

@@ -4,19 +4,19 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>Holding an agent up without its guard and its server.</summary>
+/// <summary>Suspends an agent while its lease guard and PostgreSQL keep running.</summary>
 internal static class Freezing
 {
-    /// <summary>SIGSTOP to the agent alone; returns when every thread of it stands still.</summary>
+    /// <summary>Sends SIGSTOP to the agent and waits until all of its threads have stopped.</summary>
     public static async Task StopAsync(AgentProcess node)
     {
         LinuxProcesses.Send(node.Agent.Pid, Signal.Stop);
-        await Eventually.HoldsAsync($"the agent of {node.Name} stands still", Squad.Patience, () =>
+        await Eventually.HoldsAsync($"the agent of {node.Name} is suspended", Squad.Patience, () =>
             Directory.EnumerateDirectories($"/proc/{node.Agent.Pid}/task").All(StandsStill)
         );
     }
 
-    /// <summary>By the state in proc(5), which comes after the name in parentheses.</summary>
+    /// <summary>Reads the state field of proc(5), which follows the name in parentheses.</summary>
     private static bool StandsStill(string task)
     {
         var stat = File.ReadAllText(Path.Combine(task, "stat"));

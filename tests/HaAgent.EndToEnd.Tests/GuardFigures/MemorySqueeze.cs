@@ -4,10 +4,12 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>A control group (version 1) with little more memory than its processes cannot do without.</summary>
+/// <summary>
+/// Runs processes in a cgroup (v1) whose memory limit is only slightly above their unreclaimable memory.
+/// </summary>
 /// <remarks>
-/// A reader of a large file competes for the rest in it: program text and PostgreSQL's files are thrown out and read again.
-/// Where no such group can be made there is no squeeze, and the figures say so. The machine's other processes are not touched.
+/// Another process in the cgroup keeps reading a large file, so the kernel repeatedly evicts executable pages and
+/// PostgreSQL's files. Processes outside the cgroup are not affected.
 /// </remarks>
 internal sealed class MemorySqueeze : IAsyncDisposable
 {
@@ -19,7 +21,7 @@ internal sealed class MemorySqueeze : IAsyncDisposable
 
     private MemorySqueeze(string folder) => _folder = folder;
 
-    /// <summary>Null when this machine has none of these groups, or does not let us make one.</summary>
+    /// <summary>Creates the cgroup. Returns null if cgroup v1 is unavailable or not writable.</summary>
     public static MemorySqueeze? TryCreate()
     {
         var folder = Path.Combine(Root, $"haagent-test-{Environment.ProcessId}");
@@ -39,10 +41,13 @@ internal sealed class MemorySqueeze : IAsyncDisposable
         }
     }
 
-    /// <summary>The agent, and all that it will start.</summary>
+    /// <summary>Moves an agent into the cgroup. The processes that it starts afterwards inherit the cgroup.</summary>
     public void Add(AgentProcess node) => Add(node.Agent.Pid);
 
-    /// <summary>From the next use on, the files of the program count for who uses them, and not for who did before.</summary>
+    /// <summary>
+    /// Evicts a program's files from the page cache, so that their pages are charged to the cgroup that reads them
+    /// next.
+    /// </summary>
     public static async Task ForgetAsync(string program)
     {
         foreach (var file in AgentBinaries.FilesOfProgram(program))
@@ -53,12 +58,13 @@ internal sealed class MemorySqueeze : IAsyncDisposable
         }
     }
 
-    /// <param name="spare">Bytes beyond what cannot be thrown out.</param>
+    /// <summary>Sets the memory limit and starts the competing reader.</summary>
+    /// <param name="spare">The memory to allow in addition to the unreclaimable memory, in bytes.</param>
     public void Begin(long spare, string folder)
     {
         Write("memory.limit_in_bytes", Needed() + spare);
 
-        // It joins the group by itself, and before it writes the file: that is to be the group's.
+        // The shell joins the cgroup before it writes the file, so that the file's pages are charged to the cgroup.
         const string Script =
             "echo $$ >\"$1\" && head -c \"$2\" /dev/zero >\"$0\" && while :; do cat \"$0\" >/dev/null; done";
         var file = Path.Combine(folder, "squeeze");
@@ -71,15 +77,15 @@ internal sealed class MemorySqueeze : IAsyncDisposable
         );
     }
 
-    /// <summary>What the kernel counted: the limit, how often it was reached, and pages of files that had to be read again.</summary>
+    /// <summary>Describes the limit, how often it was reached, the major page faults and the OOM kills.</summary>
     public string Report() =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"memory limited to {Read("memory.limit_in_bytes") >> 20} MiB, limit reached {LimitReached()} times, "
-                + $"{Statistic("total_pgmajfault")} major page faults, {Entry("memory.oom_control", "oom_kill")} processes ended for want of memory"
+                + $"{Statistic("total_pgmajfault")} major page faults, {Entry("memory.oom_control", "oom_kill")} OOM kills"
         );
 
-    /// <summary>How often something had to be thrown out, or could not be.</summary>
+    /// <summary>Returns how often the memory usage has reached the limit.</summary>
     public long LimitReached() => Read("memory.failcnt");
 
     public async ValueTask DisposeAsync()
@@ -89,7 +95,7 @@ internal sealed class MemorySqueeze : IAsyncDisposable
             await _reader.DisposeAsync();
         }
 
-        // A group is removed when it is empty: whoever is left goes on outside.
+        // Only an empty cgroup can be removed, so move the remaining processes to the root cgroup.
         foreach (var pid in await File.ReadAllLinesAsync(Path.Combine(_folder, "cgroup.procs")))
         {
             if (LinuxProcesses.IsAlive(int.Parse(pid, CultureInfo.InvariantCulture)))
@@ -101,7 +107,7 @@ internal sealed class MemorySqueeze : IAsyncDisposable
         Directory.Delete(_folder);
     }
 
-    /// <summary>Neither page cache nor anything else that can be had again.</summary>
+    /// <summary>Returns the memory usage without the reclaimable page cache.</summary>
     private long Needed() => Read("memory.usage_in_bytes") - Statistic("total_cache") + Statistic("total_shmem");
 
     private void Add(int pid) => Write("cgroup.procs", pid);

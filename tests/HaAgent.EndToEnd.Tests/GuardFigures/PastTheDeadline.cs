@@ -4,12 +4,20 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>One round: the leader's agent is frozen or killed and stays so until another node is primary.</summary>
-/// <param name="AfterOpen">From the latest write acknowledged by the old primary to its open connection until the lease's end.</param>
-/// <param name="AfterAnew">Likewise, to a client that connects for each write.</param>
-/// <param name="Handover">From the latest write acknowledged by the old primary until the new one's first was sent.</param>
-/// <param name="FirstNew">From the lease's end until the new primary's first acknowledged write was sent.</param>
-/// <param name="Fired">What the guard did.</param>
+/// <summary>
+/// The result of one round in which the leader's agent stays suspended or killed until another node is the primary.
+/// </summary>
+/// <param name="AfterOpen">
+/// The time from the old primary's last acknowledged write on an open connection until the lease expired.
+/// </param>
+/// <param name="AfterAnew">The same time for the client that reconnects for each write.</param>
+/// <param name="Handover">
+/// The time from the old primary's last acknowledged write until the new primary's first write was sent.
+/// </param>
+/// <param name="FirstNew">
+/// The time from the lease expiry until the new primary's first acknowledged write was sent.
+/// </param>
+/// <param name="Fired">What the lease guard logged.</param>
 internal sealed record PastTheDeadline(
     bool Killed,
     TimeSpan AfterOpen,
@@ -27,7 +35,7 @@ internal sealed record PastTheDeadline(
         var log = new AgentLog(old);
         await HoldAsync(old, kill);
         var began = Boottime.Now;
-        var lease = squad.Watch.Lease(old); // nobody renews it any more
+        var lease = squad.Watch.Lease(old); // the lease is no longer renewed
 
         await Boottime.ReachedAsync(lease.GuardAt - (2 * Boottime.Second));
         squad.Dense = true;
@@ -47,9 +55,12 @@ internal sealed record PastTheDeadline(
         }
 
         await squad.Cluster.WaitUntilStreamingAsync(old, Squad.Patience);
-        var latest = squad.Latest(old, began); // what it acknowledged after it came back would be among them
-        var (open, anew) = (latest.Open!.Value, latest.Anew!.Value); // clients that never got an answer prove nothing
-        return new(
+
+        // This includes any write that the old primary has wrongly acknowledged since its agent came back. Both clients
+        // must have written at least once, or the round proves nothing.
+        var latest = squad.Latest(old, began);
+        var (open, anew) = (latest.OpenConnection!.Value, latest.NewConnection!.Value);
+        return new PastTheDeadline(
             kill,
             Boottime.Span(lease.End - open),
             Boottime.Span(lease.End - anew),

@@ -4,10 +4,14 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>One round: a switchover in which the old primary's shutdown checkpoint takes ten seconds.</summary>
-/// <remarks>The checkpointer is stopped as soon as the server says that it stops, and continued ten seconds later.</remarks>
-/// <param name="Shutdown">From the server's word that it stops until it was gone.</param>
-/// <param name="Interruption">From the latest write acknowledged by the old primary until the new one's first was sent.</param>
+/// <summary>The result of one switchover in which the old primary's shutdown checkpoint takes ten seconds.</summary>
+/// <param name="Shutdown">The time from the start of the shutdown until the postmaster exited.</param>
+/// <param name="Interruption">
+/// The time from the old primary's last acknowledged write until the new primary's first write was sent.
+/// </param>
+/// <remarks>
+/// The test suspends the checkpointer as soon as the shutdown starts, and resumes it ten seconds later.
+/// </remarks>
 internal sealed record SlowSwitchover(TimeSpan Shutdown, TimeSpan Interruption, bool Fired)
 {
     public const int CheckpointSeconds = 10;
@@ -27,14 +31,14 @@ internal sealed record SlowSwitchover(TimeSpan Shutdown, TimeSpan Interruption, 
         var answer = old.Rest.PostAsync("/switchover", new() { ["leader"] = old.Name, ["candidate"] = successor.Name });
         if (await hold is not { } stopping)
         {
-            await answer; // the checkpoint was over before it could be held
+            await answer; // the checkpoint finished before it could be suspended
             return null;
         }
 
         await Boottime.ReachedAsync(stopping + (CheckpointSeconds * Boottime.Second));
-        Assert.True(LinuxProcesses.IsAlive(postmaster), "somebody ended the server during its shutdown checkpoint");
+        Assert.True(LinuxProcesses.IsAlive(postmaster), "The server was killed during its shutdown checkpoint.");
         LinuxProcesses.Send(checkpointer, Signal.Continue);
-        await Eventually.HoldsAsync($"the server of {old.Name} is gone", Squad.Patience, () =>
+        await Eventually.HoldsAsync($"the server of {old.Name} has exited", Squad.Patience, () =>
             !LinuxProcesses.IsAlive(postmaster)
         );
         var gone = Boottime.Now;
@@ -46,41 +50,42 @@ internal sealed record SlowSwitchover(TimeSpan Shutdown, TimeSpan Interruption, 
         );
         await squad.Cluster.WaitUntilStreamingAsync(old, Squad.Patience);
         var latest = squad.Latest(old, began);
-        return new(
+        return new SlowSwitchover(
             Boottime.Span(gone - stopping),
-            Boottime.Span(first.SentAt - Math.Max(latest.Open ?? began, latest.Anew ?? began)),
+            Boottime.Span(first.SentAt - Math.Max(latest.OpenConnection ?? began, latest.NewConnection ?? began)),
             squad.Watch.Firings(old) > firings || log.Firings().Count > 0
         );
     }
 
-    /// <returns>When it was stopped; null when it was gone, or had done its work, by then.</returns>
+    /// <summary>Waits on a dedicated thread for the shutdown to start, and then suspends the checkpointer.</summary>
+    /// <returns>The time of the suspension, or null if the checkpointer had already finished.</returns>
     private static Task<long?> HoldCheckpointerAsync(AgentProcess node, int checkpointer) =>
         Task.Factory.StartNew(
-            () =>
-            {
-                // Between the word and the checkpoint are the ends of the server's other processes: some milliseconds.
-                using var never = new ManualResetEventSlim();
-                var limit = Boottime.Now + (long)(Squad.Patience.TotalSeconds * Boottime.Second);
-                while (!IsStopping(node))
-                {
-                    Assert.True(Boottime.Now < limit, $"the server of {node.Name} was never told to stop");
-                    never.Wait(TimeSpan.FromMilliseconds(1));
-                }
-
-                return
-                    LinuxProcesses.IsAlive(checkpointer)
-                    && LinuxProcesses.Send(checkpointer, Signal.Stop)
-                    && LinuxProcesses.IsAlive(checkpointer)
-                    && IsStopping(node)
-                    ? Boottime.Now
-                    : (long?)null;
-            },
+            () => SuspendCheckpointerAtShutdown(node, checkpointer),
             CancellationToken.None,
             TaskCreationOptions.LongRunning,
             TaskScheduler.Default
         );
 
-    /// <summary>The eighth line of <c>postmaster.pid</c>; no file: it has stopped.</summary>
+    private static long? SuspendCheckpointerAtShutdown(AgentProcess node, int checkpointer)
+    {
+        // The checkpoint starts after the other server processes have exited, which takes only a few milliseconds.
+        using var never = new ManualResetEventSlim();
+        var limit = Boottime.Now + (long)(Squad.Patience.TotalSeconds * Boottime.Second);
+        while (!IsStopping(node))
+        {
+            Assert.True(Boottime.Now < limit, $"The server of {node.Name} did not start to shut down.");
+            never.Wait(TimeSpan.FromMilliseconds(1));
+        }
+
+        var isSuspended =
+            LinuxProcesses.IsAlive(checkpointer)
+            && LinuxProcesses.Send(checkpointer, Signal.Stop)
+            && LinuxProcesses.IsAlive(checkpointer);
+        return isSuspended && IsStopping(node) ? Boottime.Now : null;
+    }
+
+    /// <summary>Reads the status in line 8 of <c>postmaster.pid</c>. A missing file also counts as stopping.</summary>
     private static bool IsStopping(AgentProcess node)
     {
         try

@@ -3,10 +3,15 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>One cluster of two with a client of either kind at each of its servers.</summary>
+/// <summary>
+/// A two-node cluster with a deadline monitor and two writers for each server: one keeps its connection open, and the
+/// other reconnects for each write.
+/// </summary>
 internal sealed class Squad(TestCluster cluster) : IDisposable
 {
-    /// <summary>Several clusters share two processors: how long something takes is no figure here, except where it is dated.</summary>
+    /// <summary>
+    /// A generous timeout, because several clusters may share two CPUs. No measurement depends on it.
+    /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(180);
 
     private readonly List<Acknowledgements> _open =
@@ -32,7 +37,9 @@ internal sealed class Squad(TestCluster cluster) : IDisposable
 
     public AgentProcess Other(AgentProcess node) => cluster.Nodes.Single(n => n != node);
 
-    /// <summary>The leader, once the other one streams from it and either kind of client writes to it.</summary>
+    /// <summary>
+    /// Waits until the replica streams and both writers of the leader succeed, and returns the leader.
+    /// </summary>
     public async Task<AgentProcess> SettledAsync()
     {
         await cluster.WaitForReplicasAsync(1, Patience);
@@ -44,17 +51,22 @@ internal sealed class Squad(TestCluster cluster) : IDisposable
         return leader;
     }
 
-    /// <summary>The latest acknowledgement by this server since then, to the connection that was open and to those that were new.</summary>
-    public (long? Open, long? Anew) Latest(AgentProcess node, long since) =>
+    /// <summary>
+    /// Returns when a server last acknowledged a write of each of its writers, or null if it has acknowledged none that
+    /// was sent after <paramref name="since"/>.
+    /// </summary>
+    public (long? OpenConnection, long? NewConnection) Latest(AgentProcess node, long since) =>
         (Latest(_open, node, since)?.AcknowledgedAt, Latest(_anew, node, since)?.AcknowledgedAt);
 
-    /// <summary>The first write that this server acknowledged since then, to whichever client.</summary>
+    /// <summary>
+    /// Returns the first acknowledged write that was sent to a server after <paramref name="since"/>, or null.
+    /// </summary>
     public WitnessedWrite? First(AgentProcess node, long since) =>
         All.Where(client => client.Node == node)
             .SelectMany(client => client.Since(since).Take(1))
             .MinBy(write => write.SentAt);
 
-    /// <summary>Proofs of two writable servers, as sentences.</summary>
+    /// <summary>Returns a message for each sign of two writable servers.</summary>
     public IReadOnlyList<string> SecondWriters() =>
         WriterWitness.ViolationsIn([
             .. All.SelectMany(client => client.Since(0)).OrderBy(write => write.AcknowledgedAt),

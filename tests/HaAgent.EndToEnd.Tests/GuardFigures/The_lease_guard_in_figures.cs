@@ -1,6 +1,9 @@
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>How well the guard does, and that it does nothing where it should not: a few rounds each, or the whole campaign.</summary>
+/// <summary>
+/// Measures how reliably the lease guard fences, and checks that it does not fire without cause. <see cref="Counts"/>
+/// sets the number of rounds.
+/// </summary>
 [Collection(nameof(Undisturbed))]
 public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAsyncLifetime
 {
@@ -46,12 +49,12 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
         var voided = await fleet.RunAsync(Counts.Wanted.UpToDeadline, rounds, (squad, _) =>
             UpToTheDeadline.RunAsync(squad)
         );
-        const string What = "frozen up to GuardAt - 1 s: ";
+        const string What = "suspended until 1 s before the deadline: ";
         FigureTable.Count(
             What + "firings",
             rounds.Count,
             rounds.Count(round => round.Fired),
-            $"limit 0, but for the {rounds.Count(round => round.IsServerSlow)} in which PostgreSQL took too long; {voided} rounds void: thawed too late"
+            $"limit 0, except in {rounds.Count(round => round.IsServerSlow)} rounds with a slow shutdown; {voided} rounds discarded because the agent was resumed too late"
         );
         FigureTable.Count(
             What + "fenced by the agent",
@@ -60,7 +63,7 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
             Modes(rounds)
         );
         FigureTable.Distribution(
-            What + "fence until no client was left",
+            What + "time to fence",
             [.. rounds.Select(round => round.FencedAfter).OfType<TimeSpan>()],
             "no limit"
         );
@@ -68,7 +71,7 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
             What + "primary kept",
             rounds.Count,
             rounds.Count(round => round.Kept),
-            "no limit: FenceAt is earlier"
+            "no limit: the agent fences before the guard's deadline"
         );
         FigureTable.Count(
             What + "same leader afterwards",
@@ -77,12 +80,12 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
             "no limit"
         );
         FigureTable.Distribution(
-            What + "thawed late by",
+            What + "resumed late by",
             [.. rounds.Select(round => round.Late)],
-            "the harness's part"
+            "no limit: delay of the test itself"
         );
         FigureTable.Distribution(
-            What + "last write to lease's end",
+            What + "last write to lease expiry",
             [.. rounds.Select(round => round.Left).OfType<TimeSpan>()],
             "limit above 0"
         );
@@ -98,7 +101,7 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
         const string What = "agent killed and restarted: ";
         FigureTable.Count(What + "firings", rounds.Count, rounds.Count(round => round.Fired), "limit 0");
         FigureTable.Count(What + "primary kept", rounds.Count, rounds.Count(round => round.Kept), "all");
-        FigureTable.Distribution(What + "until it leads", [.. rounds.Select(round => round.Took)], "no limit");
+        FigureTable.Distribution(What + "time until it is leader", [.. rounds.Select(round => round.Took)], "no limit");
         FigureTable.Distribution(
             What + "time left to the old deadline",
             [.. rounds.Select(round => round.Left)],
@@ -119,7 +122,7 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
             What + "firings",
             rounds.Count,
             rounds.Count(round => round.Fired),
-            $"limit 0; {voided} rounds void: checkpoint not held"
+            $"limit 0; {voided} rounds discarded because the checkpoint finished too early"
         );
         FigureTable.Distribution(What + "shutdown", [.. rounds.Select(round => round.Shutdown)], "10 s at least");
         FigureTable.Distribution(
@@ -137,16 +140,15 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
 
     private static void Tell(List<PastTheDeadline> rounds)
     {
-        foreach (
-            var (what, some) in ((string, IReadOnlyList<PastTheDeadline>)[])
-                [
-                    ("frozen", [.. rounds.Where(round => !round.Killed)]),
-                    ("killed", [.. rounds.Where(round => round.Killed)]),
-                ]
-        )
+        (string Fault, List<PastTheDeadline> Rounds)[] roundsByFault =
+        [
+            ("suspended", rounds.FindAll(round => !round.Killed)),
+            ("killed", rounds.FindAll(round => round.Killed)),
+        ];
+        foreach (var (what, some) in roundsByFault)
         {
             FigureTable.Distribution(
-                $"agent {what}: last write to lease's end",
+                $"agent {what}: last write to lease expiry",
                 [.. some.Select(round => round.Left)],
                 "limit above 0"
             );
@@ -169,21 +171,21 @@ public class The_lease_guard_in_figures(Fleet fleet) : IClassFixture<Fleet>, IAs
 
         var firings = rounds.ConvertAll(round => round.Fired);
         FigureTable.Distribution(
-            "agent held: lease's end to the new primary's first write",
+            "lease expiry to the new primary's first write",
             [.. rounds.Select(round => round.FirstNew)],
             "no limit"
         );
         FigureTable.Distribution(
-            "guard: begun after its deadline",
+            "guard: delay after its deadline",
             [.. firings.Select(firing => firing.Late)],
             "no limit"
         );
         FigureTable.Distribution(
             "guard: from the first signal until no process was left",
             [.. firings.Select(firing => firing.Took)],
-            "no limit: killed is killed"
+            "no limit"
         );
-        FigureTable.Count("guard: had to kill", firings.Count, firings.Count(firing => firing.Killed), "no limit");
+        FigureTable.Count("guard: needed SIGKILL", firings.Count, firings.Count(firing => firing.Killed), "no limit");
         FigureTable.Count(
             "two writable servers",
             rounds.Count,

@@ -3,11 +3,15 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>Everything competes with agent and guard for processors and memory, and nothing is wrong.</summary>
+/// <summary>
+/// A healthy cluster runs while other processes compete with the agent and the lease guard for CPU and memory.
+/// </summary>
 [Collection(nameof(Undisturbed))]
 public class The_lease_guard_on_a_busy_machine : ClusterTest
 {
-    /// <summary>For what agents and servers still grow by, and for all the files that they read.</summary>
+    /// <summary>
+    /// The memory, in bytes, that is left for the growth of the agents and servers and for their page cache.
+    /// </summary>
     private const long SpareMemory = 64L << 20;
 
     [Fact]
@@ -35,14 +39,14 @@ public class The_lease_guard_on_a_busy_machine : ClusterTest
             var before = memory?.LimitReached();
             await Boottime.ReachedAsync(Boottime.Now + (Counts.Wanted.BusySeconds * Boottime.Second));
             busy.AssertInForce();
-            Assert.True(memory is null || memory.LimitReached() > before, "memory was not short");
+            Assert.True(memory is null || memory.LimitReached() > before, "The memory limit was never reached.");
         }
 
-        var squeeze = memory?.Report() ?? "memory not short: no control group could be made";
+        var squeeze = memory?.Report() ?? "no memory pressure: a cgroup could not be created";
         var firings = Cluster.Nodes.Sum(watch.Firings) + log.Firings().Count;
         var rows = writer.Acknowledged.Count;
         var what =
-            $"{2 * Environment.ProcessorCount} busy loops on {Environment.ProcessorCount} processors, {Counts.Wanted.BusySeconds} s: ";
+            $"{2 * Environment.ProcessorCount} busy loops on {Environment.ProcessorCount} CPUs, {Counts.Wanted.BusySeconds} s: ";
         FigureTable.Count(what + "firings", 1, firings, $"limit 0; {squeeze}");
         FigureTable.Add(what + "fences", 1, log.Fences() is { Length: > 0 } fences ? fences : "none", "no limit");
         FigureTable.Add(
@@ -51,7 +55,7 @@ public class The_lease_guard_on_a_busy_machine : ClusterTest
             leader.PostmasterPid() == postmaster ? "yes" : "no",
             $"{rows} rows written"
         );
-        FigureTable.Distribution(what + "least time to the deadline", [watch.LeastLeft(leader)], "limit above 0");
+        FigureTable.Distribution(what + "minimum time to the deadline", [watch.LeastLeft(leader)], "limit above 0");
         Assert.Equal(0, firings);
         await AssertNothingLostAsync(writer, Cluster.Nodes);
         await AssertOneWriterAtMostAsync();

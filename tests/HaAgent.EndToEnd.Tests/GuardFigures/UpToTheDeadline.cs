@@ -2,13 +2,18 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.GuardFigures;
 
-/// <summary>One round: the leader's agent is frozen until a second before the guard's deadline, and goes on.</summary>
-/// <param name="Late">By how much the freeze was longer than meant.</param>
-/// <param name="Kept">The same server was primary before and after.</param>
-/// <param name="SameLeader">The same node leads afterwards.</param>
-/// <param name="Fences">How the agent ended writing; empty when it did not.</param>
-/// <param name="FencedAfter">How long that took, from the order on.</param>
-/// <param name="Left">From the latest write that the server acknowledged before the lease's end until that; where another leads now.</param>
+/// <summary>
+/// The result of one round in which the leader's agent is suspended until one second before the guard's deadline.
+/// </summary>
+/// <param name="Late">How much later than planned the agent was resumed.</param>
+/// <param name="Kept">Whether the same postmaster was the primary before and afterwards.</param>
+/// <param name="SameLeader">Whether the same node is the leader afterwards.</param>
+/// <param name="Fences">How the agent fenced PostgreSQL, or an empty string if it did not.</param>
+/// <param name="FencedAfter">How long the fencing took, or null if there was none.</param>
+/// <param name="Left">
+/// The time from the old primary's last acknowledged write until the lease expired, or null if the leader did not
+/// change.
+/// </param>
 internal sealed record UpToTheDeadline(
     TimeSpan Late,
     bool Fired,
@@ -19,10 +24,13 @@ internal sealed record UpToTheDeadline(
     TimeSpan? Left
 )
 {
-    /// <summary>Less than this says that the agent itself was late to begin.</summary>
+    /// <summary>If the agent resorts to SIGKILL sooner than this, it started fencing too late.</summary>
     private static readonly TimeSpan FairTry = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>The agent began in time, but the machine was too busy for PostgreSQL to end its clients before the deadline.</summary>
+    /// <summary>
+    /// Whether the agent fenced in time, but the machine was too busy for PostgreSQL to close its sessions before the
+    /// deadline.
+    /// </summary>
     public bool IsServerSlow => Fences == "Kill" && FencedAfter >= FairTry;
 
     private static readonly TimeSpan TooLate = TimeSpan.FromMilliseconds(100);
@@ -42,21 +50,25 @@ internal sealed record UpToTheDeadline(
         LinuxProcesses.Send(old.Agent.Pid, Signal.Continue);
         var late = Boottime.Span(Boottime.Now - thaw);
 
-        await Boottime.ReachedAsync(lease.End + Boottime.Second); // a firing would have been at the deadline
+        await Boottime.ReachedAsync(lease.End + Boottime.Second); // the guard would have fired by now
         squad.Dense = false;
         var kept = old.PostmasterPid() == postmaster && await old.IsWritableAsync();
         var leader = await squad.SettledAsync();
         var latest = squad.Latest(old, began);
-        return late > TooLate
-            ? null
-            : new(
-                late,
-                squad.Watch.Firings(old) > firings || log.Firings().Count > 0,
-                kept,
-                leader == old,
-                log.Fences(),
-                log.FencedAfter(),
-                leader == old ? null : Boottime.Span(lease.End - Math.Max(latest.Open ?? 0, latest.Anew ?? 0))
-            );
+        if (late > TooLate)
+        {
+            return null;
+        }
+
+        var lastWrite = Math.Max(latest.OpenConnection ?? 0, latest.NewConnection ?? 0);
+        return new UpToTheDeadline(
+            late,
+            squad.Watch.Firings(old) > firings || log.Firings().Count > 0,
+            kept,
+            leader == old,
+            log.Fences(),
+            log.FencedAfter(),
+            leader == old ? null : Boottime.Span(lease.End - lastWrite)
+        );
     }
 }

@@ -3,7 +3,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary>Two operators who do not know of each other: one wins, and the other is told why.</summary>
+/// <summary>
+/// Two operators send conflicting requests. One succeeds, and the other gets an error with the reason.
+/// </summary>
 public class Contradictions(OperatedCluster operated) : OperatorTest(operated)
 {
     [Fact]
@@ -48,7 +50,7 @@ public class Contradictions(OperatedCluster operated) : OperatorTest(operated)
     public async Task A_pause_during_a_switchover_to_anybody_ends_it_and_the_old_primary_goes_on()
     {
         Hold(Leader, "walwriter");
-        var switching = SwitchAsync(null);
+        var switching = SwitchAsync(candidate: null);
         await IsInStateAsync(Leader, "stopping");
         await PauseAsync();
         LetGo();

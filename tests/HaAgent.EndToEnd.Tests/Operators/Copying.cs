@@ -2,7 +2,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary><c>reinit</c>.</summary>
+/// <summary>Tests <c>haagentctl reinit</c>.</summary>
 public class Copying(OperatedCluster operated) : OperatorTest(operated)
 {
     [Fact]
@@ -19,7 +19,7 @@ public class Copying(OperatedCluster operated) : OperatorTest(operated)
     public async Task Never_touches_the_leader_nor_what_was_not_named()
     {
         Says("Error: No replica among provided members", await SaysAsync(1, "reinit", Scope, Leader.Name, "--force"));
-        Says("Error: nobody is not a member of cluster", await AnsweredAsync("nobody\n", 1, "reinit", Scope));
+        Says("Error: unknown is not a member of cluster", await AnsweredAsync("unknown\n", 1, "reinit", Scope));
         var pids = Cluster.Nodes.Select(n => n.PostmasterPid()).ToList();
         await SaysAsync(0, "reinit", Scope, "--force");
         Assert.Equal(pids, Cluster.Nodes.Select(n => n.PostmasterPid()));
@@ -50,7 +50,7 @@ public class Copying(OperatedCluster operated) : OperatorTest(operated)
         );
         await waiting.HearsAsync("Waiting for", Soon);
         await Replica.KillAgentAsync();
-        Replica.Start(); // what the dead one had begun is in its way, and stopped
+        Replica.Start(); // it must first stop the leftover pg_basebackup
         await Cluster.WaitUntilStreamingAsync(Replica, Patience);
         Says($"Reinitialize is completed on: {Replica.Name}", (await waiting.EndAsync(Patience)).Out);
     }

@@ -2,7 +2,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary><c>switchover</c>, <c>failover</c>, <c>flush switchover</c>, <c>demote-cluster</c>, <c>promote-cluster</c>.</summary>
+/// <summary>
+/// Tests <c>switchover</c>, <c>failover</c>, <c>flush switchover</c>, <c>demote-cluster</c> and <c>promote-cluster</c>.
+/// </summary>
 public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
 {
     [Fact]
@@ -34,7 +36,10 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
             $"Error: Member {Leader.Name} is already the leader of cluster {Scope}",
             await SaysAsync(1, "switchover", "--candidate", Leader.Name, "--force")
         );
-        Says("Error: Member nobody does not exist", await SaysAsync(1, "failover", "--candidate", "nobody", "--force"));
+        Says(
+            "Error: Member unknown does not exist",
+            await SaysAsync(1, "failover", "--candidate", "unknown", "--force")
+        );
         Says(
             "Error: Failover could be performed only to a specific candidate",
             await SaysAsync(1, "failover", "--force")
@@ -44,7 +49,7 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
             "Error: At least --host, --port or --restore-command should be specified",
             await SaysAsync(1, "demote-cluster", "--force")
         );
-        await Replica.KillAgentAsync(); // its server streams on, but nobody would promote it
+        await Replica.KillAgentAsync(); // its server keeps streaming, but cannot be promoted
         Says(
             "Switchover failed, details: 412, switchover is not possible: no good candidates have been found",
             await SaysAsync(0, "switchover", "--candidate", Replica.Name, "--force")
@@ -65,8 +70,9 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
             await InterruptAsync(asked);
         }
 
-        Assert.True((await Cluster.ReadStoreAsync("failover"))?.Value is null or "{}"); // emptied, when there was one before
-        Hold(Leader, "walwriter"); // the stop waits for it
+        // An earlier test may have left an empty failover key.
+        Assert.True((await Cluster.ReadStoreAsync("failover"))?.Value is null or "{}");
+        Hold(Leader, "walwriter"); // blocks the shutdown
         await using var switching = Cluster.Ctl.Start("switchover", "--candidate", Other.Name, "--force");
         await IsInStateAsync(Leader, "stopping");
         await InterruptAsync(switching);
@@ -88,8 +94,8 @@ public class Handing_over(OperatedCluster operated) : OperatorTest(operated)
         await Cluster.WaitForLeaderAsync(Patience);
         await switching.EndAsync(Patience);
 
-        // The new agent may find the request, and lead for a moment before it does what was asked.
-        await Eventually.HoldsAsync("the request is done with", Patience, async () =>
+        // The new agent may find the request and be the leader briefly before it performs the switchover.
+        await Eventually.HoldsAsync("the switchover request is cleared", Patience, async () =>
             await Cluster.ReadStoreAsync("failover") is null or { Value: "" or "{}" }
         );
         await Cluster.WaitForReplicasAsync(2, Patience);

@@ -4,7 +4,9 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary><c>list</c>, <c>topology</c>, <c>dsn</c>, <c>query</c>, <c>history</c>, <c>show-config</c>, <c>version</c>: nothing changes.</summary>
+/// <summary>
+/// Tests <c>list</c>, <c>topology</c>, <c>dsn</c>, <c>query</c>, <c>history</c>, <c>show-config</c> and <c>version</c>.
+/// </summary>
 public class Looking(OperatedCluster operated) : OperatorTest(operated)
 {
     [Fact]
@@ -14,13 +16,15 @@ public class Looking(OperatedCluster operated) : OperatorTest(operated)
         var wanted = Cluster
             .Nodes.Select(n => $"{n.Name} {(n == Leader ? "Leader running" : "Replica streaming")}")
             .ToList();
+
+        // The list shows the member keys, which lag behind the actual state.
         await Eventually.HoldsAsync("the list shows " + string.Join(", ", wanted), Soon, async () =>
             JsonNode
                 .Parse(await SaysAsync(0, "list", "-f", "json"))!
                 .AsArray()
                 .Select(m => $"{m!["Member"]} {m["Role"]} {m["State"]}")
                 .SequenceEqual(wanted)
-        ); // by the members' records, which come after their deeds
+        );
         Says($"+ {Replica.Name}", await SaysAsync(0, "topology"));
         Assert.Equal($"host=127.0.0.1 port={Leader.Configuration.PostgresPort}\n", await SaysAsync(0, "dsn"));
         Assert.Equal(
@@ -39,9 +43,9 @@ public class Looking(OperatedCluster operated) : OperatorTest(operated)
     [Fact]
     public async Task Says_what_is_not_there()
     {
-        Says("Error: Can not find a suitable member", await SaysAsync(1, "dsn", "-m", "nobody"));
+        Says("Error: Can not find a suitable member", await SaysAsync(1, "dsn", "-m", "unknown"));
         Says("ERROR, SQLSTATE: 42601", await QueryAsync("-c", "SELEKT 1"));
-        Says("No connection to member nobody is available", await QueryAsync("-m", "nobody", "-c", "SELECT 1"));
+        Says("No connection to member unknown is available", await QueryAsync("-m", "unknown", "-c", "SELECT 1"));
         Says("(uninitialized)", await SaysAsync(0, "list", "nocluster"));
         Says("is not one of 'pretty'", await SaysAsync(2, "list", "-f", "topology"));
     }
@@ -53,7 +57,7 @@ public class Looking(OperatedCluster operated) : OperatorTest(operated)
         await watching.HearsAsync("Leader", Soon);
         await InterruptAsync(watching);
 
-        // The server is told too, or the statement would go on for nobody.
+        // The query must be canceled on the server too, or it would keep running without a client.
         await using var asking = Cluster.Ctl.Start([.. Query, "-c", "SELECT pg_sleep(600)"]);
         await Eventually.HoldsAsync("the statement runs", Soon, async () => await SleepersAsync() == "1");
         await InterruptAsync(asking);
@@ -82,7 +86,7 @@ public class Looking(OperatedCluster operated) : OperatorTest(operated)
             Cluster.Store.Members[0].Thaw();
         }
 
-        await Cluster.WaitForLeaderAsync(Leader, Patience); // a hang that is shorter than the lease changes nothing
+        await Cluster.WaitForLeaderAsync(Leader, Patience); // an outage shorter than the TTL changes nothing
     }
 
     private string[] Query => ["query", "-U", AgentConfiguration.Superuser, "-d", "postgres"];

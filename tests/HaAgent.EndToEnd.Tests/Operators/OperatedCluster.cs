@@ -3,7 +3,7 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary>One cluster for all that operators do to a healthy one. Each test finds it healthy and leaves it so.</summary>
+/// <summary>The cluster that all <c>haagentctl</c> tests share. Each test must leave it healthy.</summary>
 public sealed class OperatedCluster : SharedServer<TestCluster>, IAsyncLifetime
 {
     /// <summary>Also checks that two servers never accepted writes at the same time during any of the tests.</summary>

@@ -5,7 +5,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary>What an operator does with <c>haagentctl</c> on a host of a healthy cluster, and what it says to that.</summary>
+/// <summary>
+/// The base class of tests that run <c>haagentctl</c> or REST requests against a shared, healthy cluster.
+/// </summary>
 [Collection(nameof(OperatedCluster))]
 public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
 {
@@ -17,16 +19,16 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
     protected TestCluster Cluster => operated.Value;
     protected string Scope => Cluster.Scope;
 
-    /// <summary>Who leads when the test begins.</summary>
+    /// <summary>The leader at the start of the test.</summary>
     protected AgentProcess Leader { get; private set; } = null!; // set before each test
 
-    /// <summary>One of those who follow then, and the other.</summary>
+    /// <summary>One of the two replicas at the start of the test.</summary>
     protected AgentProcess Replica { get; private set; } = null!;
     protected AgentProcess Other { get; private set; } = null!;
 
     public async ValueTask InitializeAsync()
     {
-        // The test before may have left a switchover to be carried out.
+        // The previous test may have left a pending switchover.
         await Eventually.HoldsAsync("no switchover is pending", Patience, async () =>
             (await Cluster.ReadStoreAsync("failover"))?.Value is not { } value
             || !(
@@ -38,7 +40,7 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
         await Cluster.WaitForReplicasAsync(2, Patience);
         (Replica, Other) = (Cluster.Nodes.First(n => n != Leader), Cluster.Nodes.Last(n => n != Leader));
 
-        // The tool shows what the members have told the store, which comes after what they do.
+        // haagentctl shows the state that the members have published, which lags behind their actual state.
         await PublishesAsync(Replica, "streams", p => (string?)p["replication_state"] == "streaming");
         await PublishesAsync(Other, "streams", p => (string?)p["replication_state"] == "streaming");
     }
@@ -55,12 +57,13 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Runs the tool to its end.</summary>
-    /// <returns>All that it said, on both streams.</returns>
+    /// <summary>Runs <c>haagentctl</c> and asserts its exit code.</summary>
+    /// <returns>The standard output, followed by the standard error.</returns>
     protected async Task<string> SaysAsync(int exitCode, params string[] words) =>
         await AnsweredAsync("", exitCode, words);
 
-    /// <param name="input">What is typed, whatever is asked.</param>
+    /// <summary>Runs <c>haagentctl</c> with answers to its prompts, and asserts its exit code.</summary>
+    /// <returns>The standard output, followed by the standard error.</returns>
     protected async Task<string> AnsweredAsync(string input, int exitCode, params string[] words)
     {
         var result = await Cluster.Ctl.RunAsync(words, input);
@@ -71,7 +74,7 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
         return result.Out + result.Err;
     }
 
-    /// <summary>Ctrl-C: the tool ends at once and says so.</summary>
+    /// <summary>Presses Ctrl-C and asserts that <c>haagentctl</c> aborts.</summary>
     protected static async Task InterruptAsync(Conversation talk)
     {
         talk.Interrupt();
@@ -81,18 +84,20 @@ public abstract class OperatorTest(OperatedCluster operated) : IAsyncLifetime
 
     protected static void Says(string text, string said) => Assert.Contains(text, said, StringComparison.Ordinal);
 
-    /// <summary>Stops a process of the node's server, so that what waits for it lasts as long as the test wants.</summary>
-    /// <param name="title">Part of what <c>ps</c> shows of it.</param>
+    /// <summary>
+    /// Suspends a PostgreSQL process until <see cref="LetGo"/> is called, which blocks any operation that waits for it.
+    /// </summary>
+    /// <param name="title">A part of the process title, as <c>ps</c> shows it.</param>
     protected void Hold(AgentProcess node, string title) =>
         Hold(node.PostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal)).Pid);
 
-    /// <summary>Stops the copying of a replica's data as soon as it has begun.</summary>
-    /// <param name="askForCopy">Its result is returned.</param>
+    /// <summary>Starts a reinitialization and suspends its <c>pg_basebackup</c> as soon as it is running.</summary>
+    /// <returns>The result of <paramref name="askForCopy"/>.</returns>
     protected async Task<T> HoldCopyAsync<T>(AgentProcess node, Func<Task<T>> askForCopy)
     {
         using var checkpointer = StoppedProcess.CheckpointerOf(Leader);
         var answer = await askForCopy();
-        var copying = await Eventually.YieldsAsync($"{node.Name} copies", Soon, () =>
+        var copying = await Eventually.YieldsAsync($"{node.Name} runs pg_basebackup", Soon, () =>
             Task.FromResult(node.ToolProcesses("pg_basebackup") is [var first, ..] ? first : null)
         );
         Hold(copying.Pid);

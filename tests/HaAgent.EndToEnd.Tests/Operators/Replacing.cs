@@ -3,7 +3,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary><c>PUT /config</c>: what is given takes the place of all that was there.</summary>
+/// <summary>Tests <c>PUT /config</c>, which replaces the whole dynamic configuration.</summary>
 public class Replacing(OperatedCluster operated) : OperatorTest(operated)
 {
     private const string ShowLimit = "SHOW vacuum_cost_limit";

@@ -2,7 +2,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary><c>restart</c> and <c>flush restart</c>.</summary>
+/// <summary>Tests <c>restart</c> and <c>flush restart</c>.</summary>
 public class Restarting(OperatedCluster operated) : OperatorTest(operated)
 {
     [Fact]
@@ -42,7 +42,7 @@ public class Restarting(OperatedCluster operated) : OperatorTest(operated)
         await IsInStateAsync(Replica, "restarting");
         await InterruptAsync(restarting);
         LetGo();
-        await Eventually.HoldsAsync("it was restarted", Patience, () =>
+        await Eventually.HoldsAsync("the replica was restarted", Patience, () =>
             Replica.PostmasterPid() is { } pid && pid != before
         );
     }
@@ -72,7 +72,7 @@ public class Restarting(OperatedCluster operated) : OperatorTest(operated)
             await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force")
         );
         Says($"Success: restart scheduled on member {Replica.Name}", await SaysAsync(0, [.. schedule, "--force"]));
-        await Eventually.HoldsAsync("the list shows it", Soon, async () =>
+        await Eventually.HoldsAsync("the list shows the scheduled restart", Soon, async () =>
             (await SaysAsync(0, "list")).Contains(Later, StringComparison.Ordinal)
         );
         Says(
@@ -83,7 +83,7 @@ public class Restarting(OperatedCluster operated) : OperatorTest(operated)
             $"Success: flush scheduled restart for member {Replica.Name}",
             await SaysAsync(0, "flush", Scope, Replica.Name, "restart", "--force")
         );
-        await Eventually.HoldsAsync("the list has forgotten it", Soon, async () =>
+        await Eventually.HoldsAsync("the list no longer shows the scheduled restart", Soon, async () =>
             !(await SaysAsync(0, "list")).Contains(Later, StringComparison.Ordinal)
         );
     }

@@ -5,12 +5,15 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary>What is left for the night: a restart is in its agent's memory, a switchover is in the store.</summary>
+/// <summary>
+/// Tests scheduled operations. A scheduled restart exists only in the agent's memory, whereas a scheduled switchover is
+/// stored in the DCS.
+/// </summary>
 public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
 {
     private const string Night = "2099-01-01T03:00:00+00:00";
 
-    /// <summary>Time enough to kill an agent and to have it started again.</summary>
+    /// <summary>Long enough to kill an agent and restart it.</summary>
     private static readonly TimeSpan Shortly = TimeSpan.FromSeconds(12);
 
     [Fact]
@@ -39,7 +42,7 @@ public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
         Says($"Error: Could not reach {Replica.Name}: ", said);
 
         Replica.Start();
-        await Eventually.HoldsAsync("the record of the next agent is there, without it", Patience, async () =>
+        await Eventually.HoldsAsync("the new member key has no scheduled restart", Patience, async () =>
             await Cluster.ReadStoreAsync($"members/{Replica.Name}") is { Value: var record }
             && JsonNode.Parse(record)!["scheduled_restart"] is null
         );
@@ -62,7 +65,7 @@ public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
         await Eventually.HoldsAsync($"{Other.Name} was restarted", Patience, () =>
             Other.PostmasterPid() is { } pid && pid != mindful
         );
-        await Cluster.WaitForCyclesAsync(2, Patience); // the time has come for both
+        await Cluster.WaitForCyclesAsync(2, Patience); // both restarts are now due
         Assert.Equal(forgetful, Replica.PostmasterPid());
     }
 
@@ -89,18 +92,20 @@ public class Scheduling(OperatedCluster operated) : OperatorTest(operated)
         await Cluster.WaitForLeaderAsync(Other, Patience);
         Assert.True(
             DateTimeOffset.UtcNow >= DateTimeOffset.Parse(at, CultureInfo.InvariantCulture),
-            "it came before its time"
+            "The switchover happened before its scheduled time."
         );
     }
 
-    /// <summary>... and waits until the store knows of it, by which the tool goes.</summary>
+    /// <summary>
+    /// Schedules a restart and waits until it is in the member key, where <c>haagentctl</c> reads it.
+    /// </summary>
     private async Task ScheduleRestartAsync(AgentProcess node)
     {
         Assert.Equal(
             (202, "Restart scheduled"),
             Told(await node.Rest.PostAsync("/restart", new() { ["schedule"] = Night }))
         );
-        await Eventually.HoldsAsync($"the record of {node.Name} has it", Soon, async () =>
+        await Eventually.HoldsAsync($"the member key of {node.Name} has the scheduled restart", Soon, async () =>
             JsonNode.Parse((await Cluster.ReadStoreAsync($"members/{node.Name}"))!.Value)!["scheduled_restart"]
                 is not null
         );

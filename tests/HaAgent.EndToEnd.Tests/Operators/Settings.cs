@@ -4,7 +4,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Operators;
 
-/// <summary><c>edit-config</c>, <c>reload</c>, <c>pause</c>, <c>resume</c>, <c>remove</c>: what the store and the agents hold.</summary>
+/// <summary>Tests <c>edit-config</c>, <c>reload</c>, <c>pause</c>, <c>resume</c> and <c>remove</c>.</summary>
 public class Settings(OperatedCluster operated) : OperatorTest(operated)
 {
     [Fact]
@@ -13,7 +13,7 @@ public class Settings(OperatedCluster operated) : OperatorTest(operated)
         Says("Configuration changed", await SaysAsync(0, "edit-config", "-p", "work_mem=7MB", "--force"));
         foreach (var node in Cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"{node.Name} has it", Soon, async () =>
+            await Eventually.HoldsAsync($"{node.Name} has the new work_mem", Soon, async () =>
                 await node.QueryAsync("SHOW work_mem") == "7MB"
             );
         }
@@ -114,7 +114,7 @@ public class Settings(OperatedCluster operated) : OperatorTest(operated)
         await InterruptAsync(resuming);
         Assert.DoesNotContain("Maintenance mode", await SaysAsync(0, "list"), StringComparison.Ordinal);
         LetGo();
-        await PublishesAsync(Replica, "is paused no more", p => p["pause"] is null);
+        await PublishesAsync(Replica, "is no longer paused", p => p["pause"] is null);
     }
 
     [Fact]

@@ -52,7 +52,10 @@ public static class AgentBinaries
     /// <summary>The directory with <c>HaAgent.sln</c> above the running program, or null.</summary>
     public static string? RepositoryFolder { get; } = FindRepository();
 
-    /// <summary>The files that a program needs: a managed one its directory, the native agent its guard.</summary>
+    /// <summary>
+    /// Returns the files that a program needs: its whole directory if it is managed, otherwise the executable and, for
+    /// the agent, the executable of the lease guard.
+    /// </summary>
     public static IEnumerable<string> FilesOfProgram(string file) =>
         IsManaged(file)
             ? Directory.EnumerateFiles(Path.GetDirectoryName(file)!)
@@ -79,7 +82,9 @@ public static class AgentBinaries
         return File.Exists(file) ? file : throw new FileNotFoundException($"{file} does not exist. Build {project}.");
     }
 
-    /// <summary>Finds a managed program, and sets the variables that it inherits from this process.</summary>
+    /// <summary>
+    /// Finds a managed program and sets the environment variables that it will inherit from this process.
+    /// </summary>
     private static string PrepareManaged(string project, string name)
     {
         Environment.SetEnvironmentVariable("DOTNET_ROOT", RuntimeRoot.Value);
@@ -96,6 +101,9 @@ public static class AgentBinaries
         return ForServiceUser(FindBuilt(project, name));
     }
 
+    /// <summary>
+    /// Returns <paramref name="file"/>, or a temporary copy of the program if the service user cannot access it.
+    /// </summary>
     private static string ForServiceUser(string file)
     {
         if (IsAccessible(file))

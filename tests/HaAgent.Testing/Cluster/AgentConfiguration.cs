@@ -6,7 +6,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>What one agent's configuration file says: a file as an operator would have written it for Patroni.</summary>
+/// <summary>The contents of the local configuration file of one agent, in Patroni's format.</summary>
 public sealed record AgentConfiguration
 {
     public required string Scope { get; init; }
@@ -16,15 +16,15 @@ public sealed record AgentConfiguration
     public required IReadOnlyList<string> EtcdHosts { get; init; }
     public required string DataDirectory { get; init; }
 
-    /// <summary>For the server's socket, the password file and whatever else the agent keeps outside the data directory.</summary>
+    /// <summary>The directory for the Unix socket, the password file and the agent's other runtime files.</summary>
     public required string RunFolder { get; init; }
 
-    /// <summary>The host that it runs on, when a test needs to cut the network between them; null: this machine.</summary>
+    /// <summary>The network namespace in which the agent runs, or null for the machine's own network.</summary>
     public TestHost? Host { get; init; }
 
     public string Address => Host?.Address ?? "127.0.0.1";
 
-    /// <summary>Who may connect: an address or a network.</summary>
+    /// <summary>The address range, in CIDR notation, from which <c>pg_hba.conf</c> accepts TCP connections.</summary>
     public string Clients { get; init; } = "127.0.0.1/32";
 
     public string BinFolder { get; init; } = PostgresInstallation.BinDirectory;
@@ -35,13 +35,13 @@ public sealed record AgentConfiguration
     public int LoopWaitSeconds { get; init; } = 10;
     public int RetryTimeoutSeconds { get; init; } = 10;
 
-    /// <summary>The REST API speaks TLS and wants a certificate from everybody; null: plain HTTP.</summary>
+    /// <summary>If set, the REST API uses TLS and requires a client certificate. If null, it uses plain HTTP.</summary>
     public TestCertificates? Certificates { get; init; }
 
-    /// <summary>More settings for all nodes, merged into <c>bootstrap.dcs</c>.</summary>
+    /// <summary>Cluster-wide settings that are merged into <c>bootstrap.dcs</c>.</summary>
     public JsonObject MoreDcs { get; init; } = [];
 
-    /// <summary>More settings of this node, merged over the whole document; null deletes.</summary>
+    /// <summary>Settings of this node that are merged into the whole document. A null value removes a key.</summary>
     public JsonObject MoreLocal { get; init; } = [];
 
     public const string Superuser = "postgres";
@@ -49,7 +49,9 @@ public sealed record AgentConfiguration
     /// <summary>A libpq connection string for the replication user, without the password.</summary>
     public string ReplicationConninfo => $"host={Address} port={PostgresPort} user=replicator";
 
-    /// <summary>The document as text. JSON is YAML; every string is quoted, so nothing in it needs thought.</summary>
+    /// <summary>
+    /// Returns the file as YAML. Values are written as JSON, which is valid YAML and quotes every string.
+    /// </summary>
     public string Render()
     {
         var document = Document();
@@ -146,7 +148,7 @@ public sealed record AgentConfiguration
     private static JsonObject User(string name, string password) =>
         new() { ["username"] = name, ["password"] = password };
 
-    /// <summary>One top-level section in block style, its content in lines where it helps a reader.</summary>
+    /// <summary>Formats a top-level section in YAML block style, with one line for each key.</summary>
     private static string Section(string key, JsonNode? value) =>
         value is JsonObject map
             ? string.Create(CultureInfo.InvariantCulture, $"{key}:\n{string.Concat(map.Select(Line))}")

@@ -4,11 +4,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>Two ways to hold up one agent from outside: the reader of its log hangs, its thread pool is full.</summary>
-/// <remarks>
-/// The pool needs a startup hook, which the published file does not load: the agent is the build's, of the same sources.
-/// Nothing in it knows of this.
-/// </remarks>
+/// <summary>
+/// Blocks an agent from the outside, by suspending the reader of its log or by occupying its thread pool.
+/// </summary>
 public sealed class AgentHold(string folder) : IAsyncDisposable
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(30);
@@ -18,29 +16,37 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
     private Fifo? _log;
     private Fifo? _pool;
 
-    /// <summary>What the agent writes its log to.</summary>
+    /// <summary>The named pipe to which the agent writes its log.</summary>
     public string LogPipe { get; } = Path.Combine(folder, "agent.pipe");
 
+    /// <summary>
+    /// The agent executable to run. Occupying the thread pool needs a startup hook, which the native executable does
+    /// not load, so this is the managed build of the same sources.
+    /// </summary>
     public string Program { get; } = AgentBinaries.BuiltAgent;
 
-    /// <summary>Added to the agent's environment.</summary>
+    /// <summary>The variables to add to the agent's environment.</summary>
     public Dictionary<string, string?> Environment =>
         new() { ["DOTNET_STARTUP_HOOKS"] = AgentBinaries.StartupHook, ["HAAGENT_TEST_POOL"] = _poolPipe };
 
-    /// <summary>Whether whoever writes to the log now waits.</summary>
+    /// <summary>Whether a write to the log pipe would block now.</summary>
     public bool IsLogBlocked => _log is { } log && !log.TryWrite("\n"u8);
 
-    /// <summary>How many of the work items hold a thread of the agent's pool.</summary>
+    /// <summary>The number of injected work items that currently occupy a thread of the agent's thread pool.</summary>
     public int ItemsInPool
     {
         get
         {
             var report = File.ReadAllText(_poolPipe + ".running");
-            return report.Length == 0 ? 0 : int.Parse(report, CultureInfo.InvariantCulture); // empty: just being written
+            // The file is empty while the startup hook rewrites it.
+            return report.Length == 0 ? 0 : int.Parse(report, CultureInfo.InvariantCulture);
         }
     }
 
-    /// <summary>Before the agent, once: the pipes, and who reads its log into the file.</summary>
+    /// <summary>
+    /// Creates the pipes and starts the process that copies the log pipe to <paramref name="logFile"/>. Call this
+    /// method once, before the agent starts.
+    /// </summary>
     public void Prepare(string logFile)
     {
         Fifo.Create(LogPipe);
@@ -50,34 +56,39 @@ public sealed class AgentHold(string folder) : IAsyncDisposable
         );
     }
 
-    /// <summary>The reader of the log hangs, and the pipe to it is full.</summary>
+    /// <summary>Suspends the reader of the log and fills the pipe, so that the agent's next write blocks.</summary>
     public async Task BlockLogAsync()
     {
         var reader = _reader ?? throw new InvalidOperationException("The agent was not started.");
         reader.Freeze();
-        await Eventually.HoldsAsync("the reader of the log stands still", Soon, () =>
+        await Eventually.HoldsAsync("the reader of the log is suspended", Soon, () =>
             LinuxProcesses.OfSession(reader.Pid).All(p => p.State == 'T')
         );
         _log = Fifo.OpenForWriting(LogPipe);
         _log.Fill();
     }
 
-    /// <summary>So many work items hold a thread of the agent's pool each, until <see cref="Release"/>.</summary>
+    /// <summary>
+    /// Occupies <paramref name="items"/> threads of the agent's thread pool until <see cref="Release"/> is called.
+    /// </summary>
     public async Task FillPoolAsync(int items)
     {
         QueueInPool(items.ToString(CultureInfo.InvariantCulture));
-        await Eventually.HoldsAsync($"{items} work items hold a thread of the pool", Soon, () => ItemsInPool == items);
+        await Eventually.HoldsAsync($"{items} pool threads are blocked", Soon, () => ItemsInPool == items);
     }
 
-    /// <summary>Every thread of the agent's pool is held, and it gets no more of them, until <see cref="Release"/>.</summary>
-    /// <param name="threads">How many it has.</param>
+    /// <summary>
+    /// Occupies every thread of the agent's thread pool, and keeps the pool from growing, until <see cref="Release"/>
+    /// is called.
+    /// </summary>
+    /// <param name="threads">The number of threads that the pool has.</param>
     public async Task FillPoolWhollyAsync(int threads)
     {
         QueueInPool("all");
-        await Eventually.HoldsAsync("every thread of the pool is held", Soon, () => ItemsInPool == threads);
+        await Eventually.HoldsAsync("every pool thread is blocked", Soon, () => ItemsInPool == threads);
     }
 
-    /// <summary>Everything goes on as before.</summary>
+    /// <summary>Unblocks the thread pool and the log.</summary>
     public void Release()
     {
         _pool?.Dispose();

@@ -5,15 +5,19 @@ using Npgsql;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>One node: an agent with its configuration file, its PostgreSQL and its folders. A "host", as far as one machine can have three.</summary>
+/// <summary>
+/// One node of a test cluster: an agent process with its configuration file, its PostgreSQL server and its directories.
+/// It stands in for a host.
+/// </summary>
 public sealed class AgentProcess : IAsyncDisposable
 {
     private readonly List<ChildProcess> _runs = [];
     private readonly AgentHold? _hold;
     private readonly string? _program;
 
-    /// <param name="canBeHeld">The agent is one that <see cref="Hold"/> can hold up; it is started once.</param>
-    /// <param name="program">Another agent that reads the same file; null: ours.</param>
+    /// <summary>Writes the configuration file. The agent is not started.</summary>
+    /// <param name="canBeHeld">Whether <see cref="Hold"/> is available. Such an agent can be started only once.</param>
+    /// <param name="program">The executable of another agent, such as Patroni, or null for HaAgent.</param>
     public AgentProcess(AgentConfiguration configuration, string folder, bool canBeHeld = false, string? program = null)
     {
         _program = program;
@@ -26,7 +30,9 @@ public sealed class AgentProcess : IAsyncDisposable
 
     public AgentConfiguration Configuration { get; private set; }
 
-    /// <summary>Everything of this node: configuration, data directory, log files.</summary>
+    /// <summary>
+    /// The directory that holds the configuration file, the data directory and the logs of this node.
+    /// </summary>
     public string Folder { get; }
 
     public string Name => Configuration.Name;
@@ -35,22 +41,26 @@ public sealed class AgentProcess : IAsyncDisposable
     public string LogFile => Path.Combine(Folder, "agent.log");
     public RestClient Rest { get; }
 
-    public AgentHold Hold => _hold ?? throw new InvalidOperationException($"The agent of {Name} cannot be held up.");
+    public AgentHold Hold =>
+        _hold ?? throw new InvalidOperationException($"The agent of {Name} was not set up to be blocked.");
 
-    /// <summary>The current or last run of the agent.</summary>
+    /// <summary>The agent process that was started last. It may have exited.</summary>
     public ChildProcess Agent => _runs[^1];
 
     public bool IsRunning => _runs.Count > 0 && !Agent.HasExited;
 
-    /// <summary>For a report: does the agent run, and if not, how did it end?</summary>
+    /// <summary>Describes, for a failure message, whether the agent is running or how it exited.</summary>
     public string Condition =>
-        _runs.Count == 0 ? "not started"
-        : IsRunning ? "running"
-        : $"ended with exit code {Agent.ExitCode}";
+        _runs switch
+        {
+            [] => "not started",
+            _ when IsRunning => "running",
+            _ => $"exited with code {Agent.ExitCode}",
+        };
 
     public string ConnectionString => Npgsql(Configuration, Configuration.PostgresPort, Configuration.Address);
 
-    /// <summary>A connection string as the cluster's superuser.</summary>
+    /// <summary>Builds an Npgsql connection string for the superuser.</summary>
     public static string Npgsql(AgentConfiguration configuration, int port, string address = "127.0.0.1") =>
         new NpgsqlConnectionStringBuilder
         {
@@ -63,10 +73,10 @@ public sealed class AgentProcess : IAsyncDisposable
             Pooling = false,
             Timeout = 2,
             CommandTimeout = 5,
-            CancellationTimeout = -1, // a server that hangs will not confirm a cancellation either
+            CancellationTimeout = -1, // a hung server would not confirm a cancellation either
         }.ConnectionString;
 
-    /// <summary>Replaces the configuration file; the agent reads it at its start or on <see cref="Signal.Hangup"/>.</summary>
+    /// <summary>Replaces the configuration file. The agent reads it at startup and on SIGHUP.</summary>
     public void WriteConfiguration(AgentConfiguration configuration)
     {
         Configuration = configuration;
@@ -75,13 +85,14 @@ public sealed class AgentProcess : IAsyncDisposable
         ServiceUser.Own(ConfigurationFile);
     }
 
-    /// <param name="environment">Added to the agent's environment.</param>
+    /// <summary>Starts the agent and returns without waiting for it.</summary>
+    /// <param name="environment">Variables to add to the agent's environment.</param>
     /// <param name="wrapper">See <see cref="ChildProcessSpec.Wrapper"/>.</param>
     public void Start(IReadOnlyDictionary<string, string?>? environment = null, IReadOnlyList<string>? wrapper = null)
     {
         if (IsRunning)
         {
-            throw new InvalidOperationException($"The agent of {Name} runs already.");
+            throw new InvalidOperationException($"The agent of {Name} is already running.");
         }
 
         _hold?.Prepare(LogFile);
@@ -107,14 +118,14 @@ public sealed class AgentProcess : IAsyncDisposable
         );
     }
 
-    /// <summary>SIGTERM, and the exit code of the orderly end.</summary>
+    /// <summary>Sends SIGTERM to the agent, waits for it to shut down, and returns its exit code.</summary>
     public Task<int> StopAsync(TimeSpan within)
     {
         Agent.Send(Signal.Terminate);
         return Agent.WaitForExitAsync(within);
     }
 
-    /// <summary>The agent crashes; PostgreSQL goes on.</summary>
+    /// <summary>Simulates a crash of the agent. PostgreSQL keeps running.</summary>
     public Task KillAgentAsync() => Agent.KillAsync();
 
     /// <summary>Kills the agent and its lease guard together. Nothing is left to fence PostgreSQL.</summary>
@@ -129,18 +140,18 @@ public sealed class AgentProcess : IAsyncDisposable
             process.Title.Contains($" guard {Configuration.RunFolder}/", StringComparison.Ordinal);
     }
 
-    /// <summary>PostgreSQL crashes, all of it at once; the agent goes on.</summary>
+    /// <summary>Simulates a crash of PostgreSQL by killing all of its processes. The agent keeps running.</summary>
     public void KillPostgres() => LinuxProcesses.KillAll(PostgresProcesses);
 
-    /// <summary>The host is lost: agent and PostgreSQL are gone without a word.</summary>
+    /// <summary>Simulates the loss of the host by killing the agent, the lease guard and PostgreSQL.</summary>
     public async Task LoseHostAsync()
     {
-        // The agent first: it must not see its server die and say so. Then its guard and PostgreSQL.
+        // The agent is killed first, so that it cannot notice the crash of PostgreSQL and report it to the DCS.
         await Agent.KillAsync();
         LinuxProcesses.KillAll(() => LinuxProcesses.WorkingBelow(Folder));
     }
 
-    /// <summary>What an operator at the shell does to this server without asking its agent.</summary>
+    /// <summary>Runs <c>pg_ctl</c> on the data directory without involving the agent, as an operator might.</summary>
     public async Task PgCtlAsync(string verb, params string[] options) =>
         (
             await Command.RunAsync(
@@ -151,20 +162,23 @@ public sealed class AgentProcess : IAsyncDisposable
             )
         ).OrThrow();
 
-    /// <summary>What the agent has published, as a load balancer would get it; never measured for the answer.</summary>
+    /// <summary>Returns the agent's cached status from <c>/health</c>, which does not query PostgreSQL.</summary>
+    /// <exception cref="IOException">The agent is unreachable.</exception>
     public async Task<JsonObject> PublishedAsync() =>
         (await Rest.GetAsync("/health")) switch
         {
-            { Code: 0, Body: var why } => throw new IOException($"{Name} does not answer: {why}"),
+            { Code: 0, Body: var why } => throw new IOException($"{Name} is unreachable: {why}"),
             var answer => answer.Json.AsObject(),
         };
 
-    /// <summary>The operator's sentence of the agent's last decision; null when it does not answer.</summary>
+    /// <summary>Returns the reason for the agent's last decision, or null if the agent is unreachable.</summary>
     public async Task<string?> ReasonAsync() => (string?)(await Rest.StatusAsync())?["haagent"]?["reason"];
 
     public IReadOnlyList<LinuxProcess> PostgresProcesses() => LinuxProcesses.WorkingBelow(DataDirectory);
 
-    /// <summary>The processes of a program, such as <c>pg_basebackup</c>, that were given this node's data directory.</summary>
+    /// <summary>
+    /// Finds the processes of a tool, such as <c>pg_basebackup</c>, whose arguments contain this node's data directory.
+    /// </summary>
     public IReadOnlyList<LinuxProcess> ToolProcesses(string program) =>
         [
             .. LinuxProcesses
@@ -175,7 +189,7 @@ public sealed class AgentProcess : IAsyncDisposable
                 ),
         ];
 
-    /// <summary>The postmaster's pid; null when the data directory has no running one.</summary>
+    /// <summary>Returns the PID of the postmaster, or null if none is running in the data directory.</summary>
     public int? PostmasterPid()
     {
         try
@@ -207,17 +221,17 @@ public sealed class AgentProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs one statement and returns the first column of its first row, as PostgreSQL prints it; null when there is none.</summary>
+    /// <summary>Runs SQL and returns the first column of the first row as text, or null if there is no value.</summary>
     public async Task<string?> QueryAsync(string sql)
     {
         await using var connection = await ConnectAsync();
-#pragma warning disable CA2100 // the tests' own SQL
+#pragma warning disable CA2100 // the SQL comes from the tests
         await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
 #pragma warning restore CA2100
         return await command.ExecuteScalarAsync() as string;
     }
 
-    /// <summary>Whether a client could write here now. A server that cannot be reached is not writable.</summary>
+    /// <summary>Returns whether the server accepts writes now. An unreachable server is not writable.</summary>
     public async Task<bool> IsWritableAsync()
     {
         try
@@ -232,7 +246,7 @@ public sealed class AgentProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Processor time the agent has used since its start.</summary>
+    /// <summary>Returns the CPU time that the agent has used since it started.</summary>
     public TimeSpan ProcessorTime()
     {
         using var process = System.Diagnostics.Process.GetProcessById(Agent.Pid);

@@ -4,61 +4,74 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>What kind of cluster to start.</summary>
+/// <summary>The options of a <see cref="TestCluster"/>.</summary>
 public sealed record ClusterOptions
 {
     public string Scope { get; init; } = "batman";
     public int Nodes { get; init; } = 3;
 
-    /// <summary>What the nodes are called, at least as many as there are.</summary>
+    /// <summary>The names of the nodes. There must be at least <see cref="Nodes"/> of them.</summary>
     public IReadOnlyList<string> Names { get; init; } = ["a", "b", "c", "d", "e"];
 
-    /// <summary>1 or 3.</summary>
+    /// <summary>The number of etcd members: 1 or 3.</summary>
     public int EtcdMembers { get; init; } = 1;
 
-    /// <summary>A store that several clusters share, each with a scope of its own; whoever started it ends it. Null: one of its own.</summary>
+    /// <summary>
+    /// An etcd cluster that is shared with other test clusters, each under its own scope. The caller disposes it. If
+    /// null, the test cluster starts its own etcd.
+    /// </summary>
     public EtcdServers? Store { get; init; }
 
-    /// <summary>Each node is a host of its own in this network, by its name, and etcd is beside them; whoever made it removes it. Null: all are on the loopback.</summary>
+    /// <summary>
+    /// A network with one host for each node name. The caller disposes it. If null, all nodes and etcd use the loopback
+    /// address.
+    /// </summary>
     public TestNetwork? Network { get; init; }
 
     public bool HaProxy { get; init; }
 
-    /// <summary>All files below a path with a space and a quote.</summary>
+    /// <summary>Whether to keep all files under a path that contains a space and a quote.</summary>
     public bool WithSpace { get; init; }
 
-    /// <summary>Write on every node all the time, and report a second writer at the end.</summary>
+    /// <summary>Whether to run a <see cref="WriterWitness"/>, which detects a second writable server.</summary>
     public bool Witness { get; init; } = true;
 
-    /// <summary>Another agent that reads the same configuration file, to compare with; null: ours.</summary>
+    /// <summary>The executable of another agent, such as Patroni, or null for HaAgent.</summary>
     public string? AgentProgram { get; init; }
 
-    /// <summary>Agents that <see cref="AgentHold"/> can hold up.</summary>
+    /// <summary>Whether the agents can be blocked with <see cref="AgentHold"/>.</summary>
     public bool CanBeHeld { get; init; }
 
-    /// <summary>Everything of a node lies on a volume of its own, of so many mebibytes, that a test can fill; null: on the machine's disk.</summary>
+    /// <summary>
+    /// The size of the <see cref="SmallVolume"/> on which each node keeps its files, so that a test can fill the disk.
+    /// If null, the nodes use the machine's disk.
+    /// </summary>
     public int? VolumeMebibytes { get; init; }
 
     public int TtlSeconds { get; init; } = 20;
     public int LoopWaitSeconds { get; init; } = 5;
     public int RetryTimeoutSeconds { get; init; } = 5;
 
-    /// <summary>All REST APIs speak TLS, and want a certificate from everybody; null: plain HTTP.</summary>
+    /// <summary>If set, the REST APIs use TLS and require a client certificate. If null, they use plain HTTP.</summary>
     public TestCertificates? Certificates { get; init; }
 
-    /// <summary>Merged into <c>bootstrap.dcs</c>.</summary>
+    /// <summary>Settings that are merged into <c>bootstrap.dcs</c>.</summary>
     public JsonObject MoreDcs { get; init; } = [];
 
-    /// <summary>Merged into every node's file.</summary>
+    /// <summary>Settings that are merged into the configuration file of every node.</summary>
     public JsonObject MoreLocal { get; init; } = [];
 
-    /// <summary>Simple passwords that may be printed; null: difficult ones.</summary>
+    /// <summary>The superuser's password. If null, a password with many special characters is used.</summary>
     public string? Password { get; init; }
 
-    /// <summary>The first node's REST port, the first node's PostgreSQL port, etcd's port and HAProxy's, taken when free.</summary>
+    /// <summary>The ports to use if they are free.</summary>
     public PreferredPorts Prefer { get; init; } = new();
 }
 
+/// <summary>Ports to use if they are free. Null means any port.</summary>
+/// <param name="Rest">The REST port of the first node. The other nodes use the following ports.</param>
+/// <param name="Postgres">The PostgreSQL port of the first node. The other nodes use the following ports.</param>
+/// <param name="Etcd">The client port of the first etcd member.</param>
 public sealed record PreferredPorts(
     int? Rest = null,
     int? Postgres = null,

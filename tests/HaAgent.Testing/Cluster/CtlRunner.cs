@@ -2,7 +2,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>Runs <c>haagentctl</c> with a node's configuration file, as an operator on that host would who knows the superuser's password.</summary>
+/// <summary>
+/// Runs <c>haagentctl</c> with the configuration file of a node and with the superuser's password in <c>PGPASSWORD</c>.
+/// </summary>
 public sealed class CtlRunner(AgentConfiguration configuration, string configurationFile)
 {
     private readonly Dictionary<string, string?> _environment = new()
@@ -10,9 +12,10 @@ public sealed class CtlRunner(AgentConfiguration configuration, string configura
         ["PGPASSWORD"] = configuration.SuperuserPassword,
     };
 
-    /// <summary>Runs a command; it may ask questions, which <paramref name="input"/> answers.</summary>
+    /// <summary>Runs a command to completion.</summary>
+    /// <param name="input">The answers to the command's prompts.</param>
     /// <remarks>
-    /// Linux may divide CPU time between sessions. In a session of its own, the command gets as much as each server.
+    /// Linux may divide CPU time between sessions. In its own session, the command gets as much as each server.
     /// </remarks>
     public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, string input = "") =>
         Command.RunAsync(
@@ -23,7 +26,7 @@ public sealed class CtlRunner(AgentConfiguration configuration, string configura
             _environment
         );
 
-    /// <summary>Starts a command that will be talked to, or interrupted.</summary>
+    /// <summary>Starts a command whose prompts the test will answer, or which it will interrupt.</summary>
     public Conversation Start(params string[] arguments) =>
         Conversation.Start(AgentBinaries.Ctl, ["-c", configurationFile, .. arguments], _environment);
 }

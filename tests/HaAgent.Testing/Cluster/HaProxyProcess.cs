@@ -45,22 +45,25 @@ public sealed class HaProxyProcess : IAsyncDisposable
         return new HaProxyProcess(process, write, read, stats);
     }
 
-    /// <summary>Names of the servers that HAProxy sends clients of this port to.</summary>
+    /// <summary>Returns the names of the servers to which HAProxy routes the write port or the read port.</summary>
     public async Task<IReadOnlyList<string>> UpServersAsync(bool write)
     {
-        // CSV: proxy name, server name, ..., status in column 17 (HAProxy management guide, 9.1). "UP 1/2" has failed a check and gets clients still.
+        // See the HAProxy management guide, section 9.1, "CSV format".
+        const int ProxyColumn = 0;
+        const int ServerColumn = 1;
+        const int StatusColumn = 17;
+        var proxy = write ? "write" : "read";
         var csv = await _http.GetStringAsync(new Uri($"{StatsUrl};csv"));
+
+        // A server with the status "UP 1/2" has failed one check but still receives clients.
         return
         [
             .. csv.Split('\n')
                 .Select(line => line.Split(','))
-                .Where(f =>
-                    f.Length > 17
-                    && f[0] == (write ? "write" : "read")
-                    && f[1] is not ("FRONTEND" or "BACKEND")
-                    && f[17].StartsWith("UP", StringComparison.Ordinal)
-                )
-                .Select(f => f[1]),
+                .Where(row => row.Length > StatusColumn && row[ProxyColumn] == proxy)
+                .Where(row => row[StatusColumn].StartsWith("UP", StringComparison.Ordinal))
+                .Select(row => row[ServerColumn])
+                .Where(server => server is not ("FRONTEND" or "BACKEND")),
         ];
     }
 
@@ -85,7 +88,7 @@ public sealed class HaProxyProcess : IAsyncDisposable
                 timeout client 30m
                 timeout server 30m
                 timeout check 2s
-                # A check that has begun to fail or to succeed is repeated soon; a session never outlives its server's role.
+                # Check more often while a server changes state, and close its sessions when it is marked down.
                 default-server inter 1s fastinter 250ms downinter 500ms fall 2 rise 1 on-marked-down shutdown-sessions
 
             listen write
@@ -119,5 +122,5 @@ public sealed class HaProxyProcess : IAsyncDisposable
         );
 }
 
-/// <summary>Ports to take when they are free; null: any.</summary>
+/// <summary>The ports of HAProxy to use if they are free. Null means any port.</summary>
 public sealed record HaProxyPorts(int? Write = null, int? Read = null, int? Stats = null);

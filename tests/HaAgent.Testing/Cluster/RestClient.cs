@@ -6,13 +6,16 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <param name="Code">0: nobody answered.</param>
+/// <summary>A response from an agent's REST API.</summary>
+/// <param name="Code">The HTTP status code, or 0 if the request failed without a response.</param>
+/// <param name="Body">The response body, or the error message if there was no response.</param>
 public sealed record RestAnswer(int Code, string Body)
 {
-    public JsonNode Json => JsonNode.Parse(Body) ?? throw new InvalidOperationException($"Not a document: {Body}");
+    public JsonNode Json =>
+        JsonNode.Parse(Body) ?? throw new InvalidOperationException($"The body is not a JSON document: {Body}");
 }
 
-/// <summary>One agent's REST API, as a load balancer or an operator sees it.</summary>
+/// <summary>A client for the REST API of one agent. Network errors are returned as status code 0.</summary>
 public sealed class RestClient : IDisposable
 {
     public const string Username = "operator";
@@ -20,7 +23,8 @@ public sealed class RestClient : IDisposable
 
     private readonly HttpClient _http;
 
-    /// <param name="certificates">The one to show, and whose word counts about the agent's; null: plain HTTP.</param>
+    /// <summary>Creates a client. No connection is opened yet.</summary>
+    /// <param name="certificates">The client certificate and the CA to trust, or null for plain HTTP.</param>
     public RestClient(int port, TestCertificates? certificates = null, string address = "127.0.0.1")
     {
         var handler = new SocketsHttpHandler { UseProxy = false };
@@ -36,27 +40,28 @@ public sealed class RestClient : IDisposable
         };
     }
 
-    /// <summary>A health check: OPTIONS, short deadline, only the code. 0 when nobody answers.</summary>
+    /// <summary>Sends an OPTIONS request with a short timeout, as a load balancer does.</summary>
+    /// <returns>The HTTP status code, or 0 if there was no response.</returns>
     public async Task<int> CheckAsync(string path)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(2));
-        return (await SendAsync(HttpMethod.Options, path, null, deadline.Token)).Code;
+        return (await SendAsync(HttpMethod.Options, path, body: null, deadline.Token)).Code;
     }
 
     public async Task<RestAnswer> GetAsync(string path)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(12));
-        return await SendAsync(HttpMethod.Get, path, null, deadline.Token);
+        return await SendAsync(HttpMethod.Get, path, body: null, deadline.Token);
     }
 
-    /// <summary>The node's status document; null when nobody answers.</summary>
+    /// <summary>Returns the body of <c>GET /patroni</c>, or null if there was no response.</summary>
     public async Task<JsonObject?> StatusAsync()
     {
         var answer = await GetAsync("/patroni");
         return answer.Code == 0 ? null : answer.Json.AsObject();
     }
 
-    /// <summary>An operator's request, with credentials.</summary>
+    /// <summary>Sends a POST request with the operator's credentials.</summary>
     public Task<RestAnswer> PostAsync(string path, JsonObject body) => SendAsync(HttpMethod.Post, path, body, default);
 
     public Task<RestAnswer> DeleteAsync(string path) => SendAsync(HttpMethod.Delete, path, new JsonObject(), default);
@@ -64,7 +69,7 @@ public sealed class RestClient : IDisposable
     public Task<RestAnswer> PatchConfigAsync(JsonObject change) =>
         SendAsync(HttpMethod.Patch, "/config", change, default);
 
-    /// <param name="whole">Takes the place of the stored one; the API wants an object.</param>
+    /// <summary>Replaces the dynamic configuration. The API rejects a document that is not a JSON object.</summary>
     public Task<RestAnswer> PutConfigAsync(JsonNode whole) => SendAsync(HttpMethod.Put, "/config", whole, default);
 
     public void Dispose() => _http.Dispose();

@@ -6,7 +6,10 @@ using Npgsql;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>A whole cluster on the loopback: etcd, agents with their PostgreSQL, HAProxy if wanted. Real programs, own ports, own folder.</summary>
+/// <summary>
+/// A real cluster on one machine: etcd, the agents with their PostgreSQL servers, and optionally HAProxy. Each cluster
+/// has its own ports and directory.
+/// </summary>
 public sealed class TestCluster : IAsyncDisposable
 {
     /// <summary>
@@ -24,11 +27,11 @@ public sealed class TestCluster : IAsyncDisposable
 
     public IReadOnlyList<AgentProcess> Nodes => _nodes;
 
-    public EtcdServers Store { get; private set; } = null!; // set by every way to start one
+    public EtcdServers Store { get; private set; } = null!; // set by PrepareAsync
 
     public HaProxyProcess? HaProxy { get; private set; }
 
-    /// <summary>Null when the cluster was started without.</summary>
+    /// <summary>The witness, or null if it is disabled or the agents have not been started.</summary>
     public WriterWitness? Witness { get; private set; }
 
     public string Folder => _folder.Path;
@@ -39,7 +42,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     public AgentProcess this[string name] => _nodes.Single(n => n.Name == name);
 
-    /// <summary>etcd and the nodes' files; no agent runs yet.</summary>
+    /// <summary>Starts etcd and writes the configuration files. No agent is started.</summary>
     public static async Task<TestCluster> PrepareAsync(ClusterOptions options)
     {
         var cluster = new TestCluster(options, TempFolder.Create("c", options.WithSpace));
@@ -47,7 +50,7 @@ public sealed class TestCluster : IAsyncDisposable
         {
             cluster.Store = options.Store
                 ?? await EtcdServers.StartAsync(
-                    new()
+                    new EtcdSetup
                     {
                         Members = options.EtcdMembers,
                         Folder = cluster.Folder,
@@ -69,8 +72,11 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>All agents started at once on empty directories; returns when one leads and the others stream.</summary>
-    /// <exception cref="OperationCanceledException"><paramref name="stop"/> was signalled; nothing runs any more.</exception>
+    /// <summary>
+    /// Starts all agents at once with empty data directories, and waits until one node is the leader and the others
+    /// stream from it.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The start was canceled. No process is left running.</exception>
     public static async Task<TestCluster> StartAsync(ClusterOptions options, CancellationToken stop = default)
     {
         var cluster = await PrepareAsync(options);
@@ -92,7 +98,10 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts every agent that does not run yet, and whatever else the options name.</summary>
+    /// <summary>
+    /// Starts the agents that are not running yet, as well as HAProxy and the witness if they are enabled, and waits
+    /// until the cluster is healthy.
+    /// </summary>
     public async Task StartAgentsAsync(CancellationToken stop = default)
     {
         if (AgentBinaries.AreNative)
@@ -140,7 +149,10 @@ public sealed class TestCluster : IAsyncDisposable
         await WaitUntilCaughtUpAsync(leader, _nodes.Where(n => n != leader), TimeSpan.FromSeconds(20));
     }
 
-    /// <summary>The node that says it leads <em>and</em> accepts writes; null while there is none.</summary>
+    /// <summary>
+    /// Returns the node whose agent reports it as the primary and whose server accepts writes, or null if there is
+    /// none.
+    /// </summary>
     public async Task<AgentProcess?> LeaderAsync()
     {
         foreach (var node in _nodes.Where(n => n.IsRunning))
@@ -155,7 +167,7 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>Waits for a leader that accepts writes.</summary>
-    /// <param name="otherThan">... and is not this one.</param>
+    /// <param name="otherThan">A node that does not count as the leader.</param>
     public Task<AgentProcess> WaitForLeaderAsync(
         TimeSpan within,
         AgentProcess? otherThan = null,
@@ -163,19 +175,21 @@ public sealed class TestCluster : IAsyncDisposable
     ) =>
         Eventually.YieldsAsync(
             otherThan is null
-                ? "some node leads and accepts writes"
-                : $"a node other than {otherThan.Name} leads and accepts writes",
+                ? "some node is the leader and accepts writes"
+                : $"a node other than {otherThan.Name} is the leader and accepts writes",
             within,
             async () => await LeaderAsync() is { } leader && leader != otherThan ? leader : null,
             stop
         );
 
     public Task WaitForLeaderAsync(AgentProcess expected, TimeSpan within) =>
-        Eventually.HoldsAsync($"{expected.Name} leads and accepts writes", within, async () =>
+        Eventually.HoldsAsync($"{expected.Name} is the leader and accepts writes", within, async () =>
             await LeaderAsync() == expected
         );
 
-    /// <summary>Waits until so many replicas stream from the leader, and say so in their REST answers.</summary>
+    /// <summary>
+    /// Waits until <paramref name="count"/> replicas stream from the leader and pass their health check.
+    /// </summary>
     public Task WaitForReplicasAsync(int count, TimeSpan within, CancellationToken stop = default) =>
         Eventually.HoldsAsync(
             $"{count} replicas stream from the leader",
@@ -189,7 +203,7 @@ public sealed class TestCluster : IAsyncDisposable
             (await StreamingAsync()).Contains(node.Name)
         );
 
-    /// <summary>Waits until these nodes have replayed what the leader has written until now.</summary>
+    /// <summary>Waits until the replicas have replayed the WAL that the leader has flushed so far.</summary>
     public static async Task WaitUntilCaughtUpAsync(
         AgentProcess leader,
         IEnumerable<AgentProcess> replicas,
@@ -205,7 +219,10 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Names of the nodes that stream from the leader according to the leader's server, and call themselves healthy replicas.</summary>
+    /// <summary>
+    /// Returns the names of the nodes that are streaming according to the leader's <c>pg_stat_replication</c> and that
+    /// pass the <c>/replica</c> health check.
+    /// </summary>
     public async Task<IReadOnlySet<string>> StreamingAsync()
     {
         var streaming = new HashSet<string>();
@@ -228,8 +245,11 @@ public sealed class TestCluster : IAsyncDisposable
         return streaming;
     }
 
-    /// <summary>From now on a commit is acknowledged only when one replica, any of them, has it on disk as well.</summary>
-    /// <remarks>PostgreSQL's own quorum commit, set as an operator would: by the dynamic configuration.</remarks>
+    /// <summary>Makes every commit wait until one of the replicas has flushed it.</summary>
+    /// <remarks>
+    /// This sets <c>synchronous_standby_names</c> in the dynamic configuration. It does not use
+    /// <c>synchronous_mode</c>.
+    /// </remarks>
     public async Task RequireOneReplicaAsync()
     {
         const string Wanted = "ANY 1 (*)";
@@ -245,7 +265,7 @@ public sealed class TestCluster : IAsyncDisposable
         );
         if (answer.Code != 200)
         {
-            throw new InvalidOperationException($"PATCH /config answered {answer.Code}: {answer.Body}");
+            throw new InvalidOperationException($"PATCH /config returned {answer.Code}: {answer.Body}");
         }
 
         foreach (var node in _nodes)
@@ -258,42 +278,50 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>What everything of this node lies on; only with <see cref="ClusterOptions.VolumeMebibytes"/>.</summary>
+    /// <summary>
+    /// Returns the volume of a node. It exists only if <see cref="ClusterOptions.VolumeMebibytes"/> is set.
+    /// </summary>
     public SmallVolume VolumeOf(AgentProcess node) => _volumes[node.Name];
 
-    /// <summary>All nodes on which a client could write at this moment. More than one is a disaster.</summary>
+    /// <summary>Returns the names of the nodes that accept writes now. More than one means split-brain.</summary>
     public async Task<IReadOnlyList<string>> WritableAsync()
     {
         var answers = await Task.WhenAll(_nodes.Select(async n => (n.Name, Writable: await n.IsWritableAsync())));
         return [.. answers.Where(a => a.Writable).Select(a => a.Name)];
     }
 
-    /// <summary>A client that writes to whichever node lets it.</summary>
+    /// <summary>Starts a client that writes to whichever node accepts writes.</summary>
     public WriterClient StartWriter(TimeSpan pace) =>
         WriterClient.Start([.. _nodes.Select(n => n.ConnectionString)], pace);
 
-    /// <summary>A client that writes through HAProxy's write port.</summary>
+    /// <summary>Starts a client that writes through the write port of HAProxy.</summary>
     public WriterClient StartWriterThroughHaProxy(TimeSpan pace) =>
         WriterClient.Start([ThroughHaProxy(HaProxy!.WritePort)], pace);
 
     public string ThroughHaProxy(int port) => AgentProcess.Npgsql(_nodes[0].Configuration, port);
 
-    /// <summary>The value below the cluster's path in the store, such as <c>leader</c> or <c>members/a</c>.</summary>
+    /// <summary>Reads a key of this cluster from etcd. Returns null if the key does not exist.</summary>
+    /// <param name="key">The key without the cluster's prefix, such as <c>leader</c> or <c>members/a</c>.</param>
     public Task<StoredValue?> ReadStoreAsync(string key) => Store.ReadAsync($"/service/{Scope}/{key}");
 
-    /// <summary>Waits until every running agent has looked at the store again and decided, so many times. The store must answer.</summary>
-    /// <remarks>An agent tells in whole seconds when it looked last: looks within one second count once.</remarks>
+    /// <summary>
+    /// Waits until every running agent has completed <paramref name="count"/> more HA cycles. The DCS must be
+    /// available.
+    /// </summary>
+    /// <remarks>
+    /// An agent reports the time of its last DCS read in whole seconds, so cycles within one second count once.
+    /// </remarks>
     public Task WaitForCyclesAsync(int count, TimeSpan within) =>
         Task.WhenAll(_nodes.Where(n => n.IsRunning).Select(node => WaitForCyclesAsync(node, count, within)));
 
-    /// <summary>Waits until one agent has read the DCS and decided <paramref name="count"/> more times.</summary>
+    /// <summary>Waits until one agent has completed <paramref name="count"/> more HA cycles.</summary>
     public static Task WaitForCyclesAsync(AgentProcess node, int count, TimeSpan within)
     {
         var looks = new HashSet<long>();
-        return Eventually.HoldsAsync($"{node.Name} has looked at the store {count} times", within, async () =>
+        return Eventually.HoldsAsync($"{node.Name} has read the DCS {count} more times", within, async () =>
         {
             looks.Add((long?)(await node.Rest.StatusAsync())?["dcs_last_seen"] ?? looks.FirstOrDefault());
-            return looks.Count > count; // the first one was before
+            return looks.Count > count; // the first value is from before this call
         });
     }
 
@@ -311,21 +339,25 @@ public sealed class TestCluster : IAsyncDisposable
         await Store.EndLeaseAsync(member);
     }
 
-    /// <summary>The leader key, which somebody must hold.</summary>
+    /// <summary>Reads the leader key.</summary>
+    /// <exception cref="InvalidOperationException">The key does not exist.</exception>
     public async Task<StoredValue> LeaderKeyAsync() =>
-        await ReadStoreAsync("leader") ?? throw new InvalidOperationException("Nobody leads.");
+        await ReadStoreAsync("leader") ?? throw new InvalidOperationException("The leader key does not exist.");
 
-    /// <summary>Stops the witness and tells what it saw of a second writer; empty when it watched and all was well.</summary>
+    /// <summary>
+    /// Stops the witness and returns one message for each sign of a second writable server. The list is empty only if
+    /// the witness has written at least once and found no violation.
+    /// </summary>
     public async Task<IReadOnlyList<string>> SecondWriterAsync()
     {
         var witness = Witness ?? throw new InvalidOperationException("This cluster was started without a witness.");
         await witness.StopAsync();
         return witness.Writes.Count > 0
             ? witness.Violations()
-            : ["The witness never wrote anywhere: it proves nothing."];
+            : ["The witness never wrote to any node, so it could not detect a second writer."];
     }
 
-    /// <summary>The last lines of every agent's log, for the message of a failed test.</summary>
+    /// <summary>Returns the last lines of every agent's log, for the message of a failed test.</summary>
     public string Report(int lines = 25) =>
         string.Join(
             '\n',
@@ -346,7 +378,7 @@ public sealed class TestCluster : IAsyncDisposable
             await HaProxy.DisposeAsync();
         }
 
-        // The agents before their store: nobody should spend his last second on an election.
+        // Stop the agents before etcd, so that they do not start to react to a DCS outage.
         foreach (var node in _nodes)
         {
             await node.DisposeAsync();

@@ -3,8 +3,8 @@ using Npgsql;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>A client that never stops writing: one row after the other, wherever it gets an acknowledgement.</summary>
-/// <remarks>Knows what it was promised, so that afterwards the promise can be compared with what is there.</remarks>
+/// <summary>A client that continuously inserts rows on whichever server accepts them.</summary>
+/// <remarks>It records every acknowledged commit, so that a test can check afterwards that none was lost.</remarks>
 public sealed class WriterClient : IAsyncDisposable
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
@@ -22,9 +22,9 @@ public sealed class WriterClient : IAsyncDisposable
 
     public const string Table = "ledger";
 
-    /// <summary>Starts to write. The table must exist.</summary>
-    /// <param name="targets">Connection strings; after a failure the next one is tried, in a circle.</param>
-    /// <param name="pace">Pause after each acknowledgement.</param>
+    /// <summary>Starts writing. <see cref="Table"/> must exist.</summary>
+    /// <param name="targets">Connection strings. After a failure the client moves to the next one, round-robin.</param>
+    /// <param name="pace">The delay after each commit.</param>
     public static WriterClient Start(IReadOnlyList<string> targets, TimeSpan pace)
     {
         var writer = new WriterClient(targets, pace);
@@ -32,7 +32,7 @@ public sealed class WriterClient : IAsyncDisposable
         return writer;
     }
 
-    /// <summary>Why the last attempt failed; empty when none did yet.</summary>
+    /// <summary>The error message of the most recent failed attempt, or an empty string if none has failed.</summary>
     public string LastFailure
     {
         get
@@ -44,7 +44,9 @@ public sealed class WriterClient : IAsyncDisposable
         }
     }
 
-    /// <summary>The first failure after the first acknowledged row; empty when the client noticed nothing.</summary>
+    /// <summary>
+    /// The first failure after the first acknowledged commit, or an empty string if the client was never interrupted.
+    /// </summary>
     public string Disturbance
     {
         get
@@ -67,21 +69,17 @@ public sealed class WriterClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until a row is acknowledged that was sent after this call.</summary>
+    /// <summary>Waits for the acknowledgement of a row that is sent after this call.</summary>
     public async Task<AcknowledgedRow> NextAcknowledgementAsync(TimeSpan within)
     {
         var now = Clock.GetTimestamp();
-        return await Eventually.YieldsAsync(
-            $"a row sent from now on is acknowledged (last failure: {LastFailure})",
-            within,
-            () =>
+        return await Eventually.YieldsAsync($"a new row is acknowledged (last failure: {LastFailure})", within, () =>
+        {
+            lock (_gate)
             {
-                lock (_gate)
-                {
-                    return Task.FromResult(_rows.Count > 0 && _rows[^1].SentAt > now ? _rows[^1] : null);
-                }
+                return Task.FromResult(_rows.Count > 0 && _rows[^1].SentAt > now ? _rows[^1] : null);
             }
-        );
+        });
     }
 
     /// <summary>Waits until <paramref name="count"/> more rows are acknowledged.</summary>
@@ -91,7 +89,10 @@ public sealed class WriterClient : IAsyncDisposable
         return Eventually.HoldsAsync($"{count} more rows are acknowledged", within, () => Acknowledged.Count >= target);
     }
 
-    /// <summary>The longest time between two successive acknowledgements since <paramref name="since"/>, and when it began.</summary>
+    /// <summary>Returns the longest gap between two consecutive acknowledgements.</summary>
+    /// <param name="since">
+    /// A <see cref="TimeProvider.System"/> timestamp. Gaps that ended before it are ignored.
+    /// </param>
     public Interruption LongestInterruption(long since = 0)
     {
         var longest = new Interruption(since, TimeSpan.Zero);
@@ -114,14 +115,14 @@ public sealed class WriterClient : IAsyncDisposable
         return longest;
     }
 
-    /// <summary>Ends writing.</summary>
+    /// <summary>Stops writing and waits for the last attempt to finish.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
         await _work;
     }
 
-    /// <summary>Compares every acknowledged row with what a server has now. Call after <see cref="StopAsync"/>.</summary>
+    /// <summary>Compares the acknowledged rows with the rows on a server. Call <see cref="StopAsync"/> first.</summary>
     public async Task<Ledger> CompareAsync(NpgsqlConnection server)
     {
         var present = new HashSet<long>();
@@ -154,8 +155,8 @@ public sealed class WriterClient : IAsyncDisposable
             try
             {
                 await using var connection = new NpgsqlConnection(_targets[target]);
-                // Without the token, here and below: a command that is given up while its connection breaks makes Npgsql throw out of
-                // the cancellation itself. The connection string bounds both.
+                // Npgsql does not get the cancellation token: if a command is canceled while its connection breaks,
+                // Npgsql throws from the cancellation itself. The timeouts in the connection string limit each call.
                 await connection.OpenAsync();
                 await using var insert = new NpgsqlCommand($"INSERT INTO {Table} (id) VALUES ($1)", connection);
                 var parameter = new NpgsqlParameter<long>();
@@ -164,13 +165,14 @@ public sealed class WriterClient : IAsyncDisposable
                 connection.Notice += (_, e) => warning = e.Notice.MessageText;
                 while (!_stop.IsCancellationRequested)
                 {
-                    // A new number for every attempt: a row whose reply was lost may be there or not, and nobody claims either.
+                    // Each attempt uses a new id, because a row whose response was lost may or may not be committed.
                     parameter.TypedValue = ++id;
                     warning = "";
                     var sentAt = Clock.GetTimestamp();
                     await insert.ExecuteNonQueryAsync();
 
-                    // A commit whose wait for a standby was cancelled ends with success and a warning: it promises nothing.
+                    // If the wait for a synchronous standby is canceled, the commit succeeds with a warning. Such a
+                    // commit may not be replicated, so it does not count as acknowledged.
                     if (warning.Length > 0)
                     {
                         throw new IOException(warning);
@@ -229,20 +231,23 @@ public sealed class WriterClient : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // Stopped: the loop ends by itself.
+            // The client was stopped, which also ends the write loop.
         }
     }
 }
 
-/// <param name="SentAt">Timestamp of the system's TimeProvider before the row was sent.</param>
-/// <param name="At">... and after it was acknowledged.</param>
+/// <summary>
+/// A row whose commit the server confirmed. The times are <see cref="TimeProvider.System"/> timestamps.
+/// </summary>
 public sealed record AcknowledgedRow(long Id, long SentAt, long At);
 
-/// <param name="Start">Timestamp of the last acknowledgement before it.</param>
+/// <summary>A period without an acknowledged commit.</summary>
+/// <param name="Start">The timestamp of the last acknowledgement before the interruption.</param>
 public sealed record Interruption(long Start, TimeSpan Length);
 
-/// <param name="Present">Rows on the server; may exceed the acknowledged ones by those whose reply was lost.</param>
-/// <param name="Lost">Acknowledged rows that are not there.</param>
+/// <summary>The result of comparing the acknowledged rows with the rows on a server.</summary>
+/// <param name="Present">The number of rows on the server. It includes committed rows whose response was lost.</param>
+/// <param name="Lost">The ids of the acknowledged rows that are missing on the server.</param>
 public sealed record Ledger(int Acknowledged, int Present, IReadOnlyList<long> Lost)
 {
     public override string ToString() =>

@@ -3,13 +3,17 @@ using Npgsql;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>Tries to write on every node all the time and remembers where it was acknowledged: the judge of "one writer at most".</summary>
+/// <summary>
+/// Detects split-brain by continuously trying to write on every node and recording which writes succeed.
+/// </summary>
 /// <remarks>
-/// A second writer is proven by an acknowledged write on an older timeline that was <em>sent</em> after a write on a newer timeline had
-/// been acknowledged, or by two nodes acknowledging on one timeline. Each write belongs to the node's own server; no clock but ours is used.
+/// Two observations prove a second writer: two nodes acknowledge writes on the same timeline, or a write on an older
+/// timeline succeeds although it was sent after a write on a newer timeline had been acknowledged. The witness connects
+/// to each server directly and uses only its own clock.
 /// </remarks>
 public sealed class WriterWitness : IAsyncDisposable
 {
+    /// <summary>Inserts a row and returns the current timeline, which is the start of the WAL file name.</summary>
     private const string Write =
         "INSERT INTO witness DEFAULT VALUES RETURNING ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))::bit(32)::int";
 
@@ -44,10 +48,11 @@ public sealed class WriterWitness : IAsyncDisposable
         }
     }
 
-    /// <summary>Every proof of a second writer, as sentences; empty when there was none.</summary>
+    /// <summary>Returns a message for each sign of a second writer, up to ten.</summary>
     public IReadOnlyList<string> Violations() => ViolationsIn(Writes);
 
-    /// <param name="writes">In the order of acknowledgement.</param>
+    /// <summary>Returns a message for each sign of a second writer, up to ten.</summary>
+    /// <param name="writes">The writes in the order of acknowledgement.</param>
     public static IReadOnlyList<string> ViolationsIn(IReadOnlyList<WitnessedWrite> writes)
     {
         var found = new List<string>();
@@ -64,7 +69,7 @@ public sealed class WriterWitness : IAsyncDisposable
             {
                 var late = Clock.GetElapsedTime(newest.AcknowledgedAt, write.SentAt).TotalMilliseconds;
                 found.Add(
-                    $"{write.Node} wrote on timeline {write.Timeline}, {late:0} ms after {newest.Node} had on {newest.Timeline}"
+                    $"{write.Node} wrote on timeline {write.Timeline}, {late:0} ms after {newest.Node} wrote on timeline {newest.Timeline}"
                 );
             }
 
@@ -74,11 +79,12 @@ public sealed class WriterWitness : IAsyncDisposable
         return [.. found.Distinct().Take(10)];
     }
 
-    /// <summary>For how long two servers acknowledged writes at the same time.</summary>
-    /// <param name="writes">In the order of acknowledgement.</param>
+    /// <summary>Returns for how long two servers acknowledged writes at the same time.</summary>
+    /// <param name="writes">The writes in the order of acknowledgement.</param>
     /// <remarks>
-    /// A server counts as writable between two of its writes that are at most a second apart. This is a figure for
-    /// reports. <see cref="Violations"/> is stricter: it also finds a stale primary that follows its successor.
+    /// A server counts as writable between two of its writes that are at most a second apart. The result is only for
+    /// reports. <see cref="Violations"/> is stricter: it also finds an old primary that writes after its successor has
+    /// stopped.
     /// </remarks>
     public static TimeSpan TimeWithTwoWriters(IReadOnlyList<WitnessedWrite> writes)
     {
@@ -99,7 +105,7 @@ public sealed class WriterWitness : IAsyncDisposable
         return total;
     }
 
-    /// <summary>Ends the attempts; what was seen stays.</summary>
+    /// <summary>Stops writing. The recorded writes remain available.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
@@ -122,7 +128,7 @@ public sealed class WriterWitness : IAsyncDisposable
                 await connection.OpenAsync(_stop.Token);
                 await using var insert = new NpgsqlCommand(Write, connection);
 
-                // A server that ends may still refuse the last write, and close the connection behind its answer.
+                // A server that is shutting down may reject the last write and then close the connection.
                 while (!_stop.IsCancellationRequested && connection.State == ConnectionState.Open)
                 {
                     await WriteOnceAsync(node.Name, insert);
@@ -155,7 +161,7 @@ public sealed class WriterWitness : IAsyncDisposable
         catch (PostgresException e)
             when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
-            // A replica, which is what most nodes should be.
+            // The node is a replica, as most nodes should be.
         }
     }
 
@@ -167,9 +173,10 @@ public sealed class WriterWitness : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // Stopped: the loop ends by itself.
+            // The witness was stopped, which also ends the write loop.
         }
     }
 }
 
+/// <summary>An acknowledged write. The times are timestamps of the writing client's clock.</summary>
 public sealed record WitnessedWrite(string Node, int Timeline, long SentAt, long AcknowledgedAt);

@@ -2,12 +2,13 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Etcd;
 
-/// <summary>An operator at the shell.</summary>
+/// <summary>Runs <c>etcdctl</c>.</summary>
 public static class EtcdCtl
 {
-    /// <param name="endpoints">Host and port of the members, separated by commas.</param>
-    /// <returns>What it printed.</returns>
-    /// <exception cref="InvalidOperationException">It failed; the message has its output.</exception>
+    /// <summary>Runs a command with the v3 API.</summary>
+    /// <param name="endpoints">The <c>host:port</c> of the members, separated by commas.</param>
+    /// <returns>The standard output.</returns>
+    /// <exception cref="InvalidOperationException">The command failed. The message contains its output.</exception>
     public static async Task<string> RunAsync(string endpoints, params string[] arguments)
     {
         var result = await Command.RunAsync(

@@ -4,11 +4,14 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Testing.Etcd;
 
-/// <summary>etcd's JSON gateway: a way to look at the store that shares nothing with the agent's client. Not with TLS.</summary>
+/// <summary>
+/// A client for etcd's JSON gateway, which lets tests inspect etcd without using the agent's own client. It does not
+/// support TLS.
+/// </summary>
 internal sealed class EtcdGateway : IDisposable
 {
-    private const string Administrator = "root"; // etcd demands a user of this name
-    private const string AdministratorPassword = "of the tests alone";
+    private const string Administrator = "root"; // etcd requires a user with this name
+    private const string AdministratorPassword = "test-root-password";
 
     private const string Role = "agents";
 
@@ -19,8 +22,8 @@ internal sealed class EtcdGateway : IDisposable
 
     private bool _wantsLogin;
 
-    /// <summary>Keys and values, read linearizably.</summary>
-    /// <param name="end">The first key that does not belong to them; null: this one key.</param>
+    /// <summary>Reads keys and values linearizably.</summary>
+    /// <param name="end">The exclusive end of the key range, or null to read only <paramref name="key"/>.</param>
     public async Task<IReadOnlyList<KeyValuePair<string, StoredValue>>> RangeAsync(
         EtcdServer member,
         string key,
@@ -37,11 +40,11 @@ internal sealed class EtcdGateway : IDisposable
         return answer["kvs"] is JsonArray found ? [.. found.Select(kv => Stored(kv!.AsObject()))] : [];
     }
 
-    /// <summary>Writes a key that hangs on no lease.</summary>
+    /// <summary>Writes a key without a lease.</summary>
     public Task WriteAsync(EtcdServer member, string key, string value) =>
         PostAsync(member, "/v3/kv/put", new() { ["key"] = Base64(key), ["value"] = Base64(value) });
 
-    /// <summary>Whole seconds; negative when the lease has ended.</summary>
+    /// <summary>Returns the remaining TTL in whole seconds. It is negative if the lease no longer exists.</summary>
     public async Task<TimeSpan> LeaseLeftAsync(EtcdServer member, long lease) =>
         TimeSpan.FromSeconds(Number(await PostAsync(member, "/v3/lease/timetolive", Named(lease)), "TTL"));
 
@@ -53,14 +56,14 @@ internal sealed class EtcdGateway : IDisposable
         return (string?)status["leader"] == (string?)status["header"]?["member_id"];
     }
 
-    /// <summary>Grows with every change of any key.</summary>
+    /// <summary>Returns the revision of etcd, which increases with every change to any key.</summary>
     public async Task<long> RevisionAsync(EtcdServer member)
     {
         var answer = await PostAsync(member, "/v3/kv/range", new() { ["key"] = Base64("/") });
-        return Number(answer["header"]!.AsObject(), "revision"); // every answer has one
+        return Number(answer["header"]!.AsObject(), "revision"); // every response has a header
     }
 
-    /// <summary>From now on etcd lets in only who has a password. This user may do everything below <c>/service/</c>.</summary>
+    /// <summary>Enables authentication and creates a user with read and write access to <c>/service/</c>.</summary>
     public async Task RequireLoginAsync(EtcdServer member, string user, string password)
     {
         var everything = new JsonObject
@@ -88,21 +91,23 @@ internal sealed class EtcdGateway : IDisposable
         _wantsLogin = true;
     }
 
-    /// <summary>Another user, who may do nothing yet.</summary>
+    /// <summary>Creates a user without permissions.</summary>
     public Task AddUserAsync(EtcdServer member, string user, string password) =>
         PostAsync(member, "/v3/auth/user/add", new() { ["name"] = user, ["password"] = password });
 
-    /// <summary>From now on this user too may do everything below <c>/service/</c>.</summary>
+    /// <summary>Gives a user read and write access to <c>/service/</c>.</summary>
     public Task GrantAsync(EtcdServer member, string user) =>
         PostAsync(member, "/v3/auth/user/grant", new() { ["user"] = user, ["role"] = Role });
 
-    /// <summary>What was given out under the old password is void at once.</summary>
+    /// <summary>Changes a password, which immediately invalidates the user's tokens.</summary>
     public Task ChangePasswordAsync(EtcdServer member, string user, string password) =>
         PostAsync(member, "/v3/auth/user/changepw", new() { ["name"] = user, ["password"] = password });
 
     public void Dispose() => _http.Dispose();
 
-    /// <remarks>The gateway's JSON leaves out what is empty, and writes 64-bit numbers as text.</remarks>
+    /// <summary>
+    /// Parses one entry of a range response. The gateway omits empty fields and writes 64-bit numbers as strings.
+    /// </summary>
     private static KeyValuePair<string, StoredValue> Stored(JsonObject kv) =>
         new(
             Plain(kv, "key"),
@@ -130,7 +135,7 @@ internal sealed class EtcdGateway : IDisposable
         if (_wantsLogin)
         {
             var login = new JsonObject { ["name"] = Administrator, ["password"] = AdministratorPassword };
-            token = (string?)(await PostAsync(member, "/v3/auth/authenticate", login, null))["token"];
+            token = (string?)(await PostAsync(member, "/v3/auth/authenticate", login, token: null))["token"];
         }
 
         return await PostAsync(member, path, body, token);
@@ -153,6 +158,7 @@ internal sealed class EtcdGateway : IDisposable
     }
 }
 
-/// <param name="ModRevision">Grows with every write of any key.</param>
-/// <param name="Lease">0: none.</param>
+/// <summary>The value and the metadata of an etcd key.</summary>
+/// <param name="ModRevision">The revision of etcd at which the key was last written.</param>
+/// <param name="Lease">The id of the lease to which the key is attached, or 0 if there is none.</param>
 public sealed record StoredValue(string Value, long CreateRevision, long ModRevision, long Lease);

@@ -3,7 +3,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Etcd;
 
-/// <summary>One member: killed, frozen and started again as a test needs.</summary>
+/// <summary>One etcd member that a test can kill, suspend and restart.</summary>
 public sealed class EtcdServer : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -42,7 +42,7 @@ public sealed class EtcdServer : IAsyncDisposable
             "--initial-cluster",
             peers,
             "--initial-cluster-token",
-            peers, // members of another test's cluster are strangers
+            peers, // unique, so that the clusters of different tests reject each other
             "--listen-metrics-urls",
             _metrics,
             "--heartbeat-interval",
@@ -82,25 +82,25 @@ public sealed class EtcdServer : IAsyncDisposable
 
     public int ClientPort => _ports[0];
 
-    /// <summary>Where the members speak to each other.</summary>
+    /// <summary>The port for communication between the members.</summary>
     public int PeerPort => _ports[1];
 
-    /// <summary>With scheme: <c>http://127.0.0.1:2379</c>.</summary>
+    /// <summary>The client URL, such as <c>http://127.0.0.1:2379</c>.</summary>
     public string ClientUrl { get; }
 
-    /// <summary>Host and port, an IPv6 address in brackets.</summary>
+    /// <summary>The client address as <c>host:port</c>. An IPv6 address is in brackets.</summary>
     public string Endpoint { get; }
 
     public bool IsRunning => _process is { HasExited: false };
 
-    /// <summary>It runs, and was not told to stand still.</summary>
+    /// <summary>Whether the member is running and not suspended.</summary>
     public bool Answers => IsRunning && !IsFrozen;
 
     private bool IsFrozen { get; set; }
 
     private string LogFile => _folder + ".log";
 
-    /// <summary>Starts it, again if need be, with the data it has. Does not wait for a leader.</summary>
+    /// <summary>Starts or restarts the member with its existing data. Does not wait for a Raft leader.</summary>
     public void Start()
     {
         IsFrozen = false;
@@ -109,8 +109,12 @@ public sealed class EtcdServer : IAsyncDisposable
         );
     }
 
-    /// <summary>Until it says that the cluster has a leader and takes writes.</summary>
-    /// <exception cref="InvalidOperationException">It has ended; the message has its last output.</exception>
+    /// <summary>
+    /// Waits until the member's health check reports that the cluster has a leader and accepts writes.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// The member has exited. The message contains its last output.
+    /// </exception>
     public async Task WaitUntilHealthyAsync()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
@@ -118,13 +122,13 @@ public sealed class EtcdServer : IAsyncDisposable
             Timeout = TimeSpan.FromSeconds(5),
         };
         await Eventually.HoldsAsync(
-            $"etcd member {Name} has a leader and takes writes (log: {LogFile})",
+            $"etcd member {Name} has a leader and accepts writes (log: {LogFile})",
             Patience,
             async () =>
             {
                 if (_process is not { HasExited: false } process)
                 {
-                    throw new InvalidOperationException($"etcd member {Name} has ended:\n{_process?.LastOutput()}");
+                    throw new InvalidOperationException($"etcd member {Name} has exited:\n{_process?.LastOutput()}");
                 }
 
                 using var answer = await http.GetAsync(new Uri(_metrics + "/health"));
@@ -133,14 +137,14 @@ public sealed class EtcdServer : IAsyncDisposable
         );
     }
 
-    /// <summary>Its own figures in the text format of Prometheus. Reading them is no call that they count.</summary>
+    /// <summary>Returns the member's Prometheus metrics. Reading them does not change its gRPC counters.</summary>
     public async Task<string> MetricsAsync()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         return await http.GetStringAsync(new Uri(_metrics + "/metrics"));
     }
 
-    /// <summary>SIGKILL, and waits for the end.</summary>
+    /// <summary>Sends SIGKILL and waits until the member has exited.</summary>
     public async Task KillAsync()
     {
         if (_process is { } process)
@@ -150,7 +154,9 @@ public sealed class EtcdServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends it and removes its data: the next start begins a store of the same name without a past.</summary>
+    /// <summary>
+    /// Kills the member and deletes its data. The next start creates an empty member with the same name.
+    /// </summary>
     public async Task WipeAsync()
     {
         await KillAsync();
@@ -178,7 +184,7 @@ public sealed class EtcdServer : IAsyncDisposable
         Directory.Move(restored, data);
     }
 
-    /// <summary>SIGSTOP: it accepts connections and answers nothing.</summary>
+    /// <summary>Sends SIGSTOP. The kernel still accepts connections, but the member does not respond.</summary>
     public void Freeze()
     {
         Running.Freeze();
@@ -188,7 +194,7 @@ public sealed class EtcdServer : IAsyncDisposable
     /// <summary>Changes the cluster token, so that the next restore or wipe creates a new cluster ID.</summary>
     public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 
-    /// <summary>SIGCONT.</summary>
+    /// <summary>Sends SIGCONT.</summary>
     public void Thaw()
     {
         Running.Thaw();
@@ -204,10 +210,13 @@ public sealed class EtcdServer : IAsyncDisposable
     private ChildProcess Running =>
         _process is { HasExited: false } process
             ? process
-            : throw new InvalidOperationException($"etcd member {Name} does not run.");
+            : throw new InvalidOperationException($"etcd member {Name} is not running.");
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <param name="Metrics">Plain HTTP even where clients need TLS: for looking at its health.</param>
+/// <summary>The ports of one member.</summary>
+/// <param name="Metrics">
+/// The port for health checks and metrics. It uses plain HTTP even if clients must use TLS.
+/// </param>
 internal sealed record EtcdPorts(int Client, int Peer, int Metrics);

@@ -2,7 +2,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Etcd;
 
-/// <summary>A real etcd of one or three members on free ports, for the length of a test.</summary>
+/// <summary>A real etcd cluster of one or three members, on free ports.</summary>
 public sealed class EtcdServers : IAsyncDisposable
 {
     private readonly EtcdGateway _gateway = new();
@@ -16,18 +16,18 @@ public sealed class EtcdServers : IAsyncDisposable
 
     public IReadOnlyList<EtcdServer> Members { get; }
 
-    /// <summary>Host and port of every member.</summary>
+    /// <summary>The <c>host:port</c> of every member.</summary>
     public IReadOnlyList<string> Endpoints => [.. Members.Select(member => member.Endpoint)];
 
-    /// <summary>The same, separated by commas: the <c>hosts</c> setting.</summary>
+    /// <summary>The endpoints separated by commas, as the <c>etcd3.hosts</c> setting expects them.</summary>
     public string Hosts => string.Join(',', Endpoints);
 
     /// <summary>Starts the members and waits until they have a leader.</summary>
     public static async Task<EtcdServers> StartAsync(EtcdSetup? setup = null)
     {
-        setup ??= new();
+        setup ??= new EtcdSetup();
         var ownFolder = setup.Folder is null ? TempFolder.Create("etcd") : null;
-        var servers = Create(setup, setup.Folder ?? ownFolder!.Path, ownFolder); // one of the two is there
+        var servers = Create(setup, setup.Folder ?? ownFolder!.Path, ownFolder);
         try
         {
             servers.StartAll();
@@ -41,7 +41,7 @@ public sealed class EtcdServers : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts every member that does not run, on its old data.</summary>
+    /// <summary>Starts every member that is not running, with its existing data.</summary>
     public void StartAll()
     {
         foreach (var member in Members.Where(member => !member.IsRunning))
@@ -50,11 +50,11 @@ public sealed class EtcdServers : IAsyncDisposable
         }
     }
 
-    /// <summary>Until every member that runs says that the cluster has a leader.</summary>
+    /// <summary>Waits until every running member reports that the cluster has a leader.</summary>
     public Task WaitUntilHealthyAsync() =>
         Task.WhenAll(Members.Where(member => member.IsRunning).Select(member => member.WaitUntilHealthyAsync()));
 
-    /// <summary>All members stop at once, as when the store's network is gone; <see cref="StartAll"/> brings them back.</summary>
+    /// <summary>Simulates a DCS outage by killing all members. <see cref="StartAll"/> ends the outage.</summary>
     public Task KillAllAsync() => Task.WhenAll(Members.Select(member => member.KillAsync()));
 
     /// <summary>Saves all keys and leases with <c>etcdctl snapshot save</c>.</summary>
@@ -81,7 +81,7 @@ public sealed class EtcdServers : IAsyncDisposable
         await WaitUntilHealthyAsync();
     }
 
-    /// <summary>The member that leads the store's own consensus.</summary>
+    /// <summary>Returns the member that is the Raft leader.</summary>
     public async Task<EtcdServer> LeaderAsync()
     {
         foreach (var member in Members.Where(member => member.Answers))
@@ -92,47 +92,49 @@ public sealed class EtcdServers : IAsyncDisposable
             }
         }
 
-        throw new InvalidOperationException("No etcd member leads.");
+        throw new InvalidOperationException("No etcd member is the Raft leader.");
     }
 
-    /// <summary>The value of a key, read linearizably; null when it does not exist.</summary>
+    /// <summary>Reads a key linearizably. Returns null if the key does not exist.</summary>
     public async Task<StoredValue?> ReadAsync(string key) =>
         await _gateway.RangeAsync(Answering(), key) is [var found] ? found.Value : null;
 
-    /// <summary>Every key that begins with <paramref name="prefix"/>, and its value.</summary>
+    /// <summary>Reads every key that starts with <paramref name="prefix"/>.</summary>
     public async Task<IReadOnlyDictionary<string, StoredValue>> ReadAllAsync(string prefix)
     {
-        var end = prefix[..^1] + (char)(prefix[^1] + 1); // the first string that does not begin so
+        var end = prefix[..^1] + (char)(prefix[^1] + 1); // the first key after the prefix range
         return (await _gateway.RangeAsync(Answering(), prefix, end)).ToDictionary();
     }
 
-    /// <summary>Writes a key that hangs on no lease, as something that is no agent of ours.</summary>
+    /// <summary>Writes a key without a lease, as <c>etcdctl put</c> does.</summary>
     public Task WriteAsync(string key, string value) => _gateway.WriteAsync(Answering(), key, value);
 
-    /// <summary>Grows with every change of any key: the same before and after means that nothing was written.</summary>
+    /// <summary>Returns the revision of etcd. If it is unchanged, no key was written.</summary>
     public Task<long> RevisionAsync() => _gateway.RevisionAsync(Answering());
 
-    /// <summary>From now on etcd lets in only who has a password. This user may do everything below <c>/service/</c>.</summary>
+    /// <summary>Enables authentication and creates a user with read and write access to <c>/service/</c>.</summary>
     public Task RequireLoginAsync(string user, string password) =>
         _gateway.RequireLoginAsync(Answering(), user, password);
 
-    /// <summary>Another user, who may do nothing yet.</summary>
+    /// <summary>Creates a user without permissions.</summary>
     public Task AddUserAsync(string user, string password) => _gateway.AddUserAsync(Answering(), user, password);
 
-    /// <summary>From now on this user too may do everything below <c>/service/</c>.</summary>
+    /// <summary>Gives a user read and write access to <c>/service/</c>.</summary>
     public Task GrantAsync(string user) => _gateway.GrantAsync(Answering(), user);
 
-    /// <summary>What was given out under the old password is void at once.</summary>
+    /// <summary>Changes a password, which immediately invalidates the user's tokens.</summary>
     public Task ChangePasswordAsync(string user, string password) =>
         _gateway.ChangePasswordAsync(Answering(), user, password);
 
-    /// <summary>How long the lease of a value still runs, in whole seconds as the store tells it; negative when it has ended.</summary>
+    /// <summary>
+    /// Returns the remaining TTL of a key's lease in whole seconds. It is negative if the lease no longer exists.
+    /// </summary>
     public Task<TimeSpan> LeaseLeftAsync(StoredValue value) => _gateway.LeaseLeftAsync(Answering(), value.Lease);
 
-    /// <summary>Ends the lease of a value now, as its time would: what hangs on it is gone.</summary>
+    /// <summary>Revokes the lease of a key, which deletes every key that is attached to that lease.</summary>
     public Task EndLeaseAsync(StoredValue value) => _gateway.EndLeaseAsync(Answering(), value.Lease);
 
-    /// <summary>Waits until the lease of a value was renewed: until more of it is left than was before.</summary>
+    /// <summary>Waits until the lease of a key is renewed, that is, until its remaining TTL increases.</summary>
     public async Task WaitForRenewalAsync(StoredValue value, TimeSpan within)
     {
         var least = TimeSpan.MaxValue;
@@ -158,7 +160,7 @@ public sealed class EtcdServers : IAsyncDisposable
 
     private EtcdServer Answering() =>
         Members.FirstOrDefault(member => member.Answers)
-        ?? throw new InvalidOperationException("No etcd member answers.");
+        ?? throw new InvalidOperationException("Every etcd member is stopped or suspended.");
 
     private static EtcdServers Create(EtcdSetup setup, string folder, TempFolder? ownFolder)
     {
@@ -170,7 +172,7 @@ public sealed class EtcdServers : IAsyncDisposable
             ',',
             names.Zip(ports, (name, port) => $"{name}={Url("http", setup.Address, port.Peer)}")
         );
-        return new(
+        return new EtcdServers(
             [
                 .. names.Zip(ports, (name, port) =>
                     new EtcdServer(setup, name, TempFolder.CreateIn(folder, name), port, peers)

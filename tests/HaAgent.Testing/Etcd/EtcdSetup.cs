@@ -1,29 +1,31 @@
 namespace HaAgent.Testing.Etcd;
 
-/// <summary>What kind of etcd a test wants.</summary>
+/// <summary>The options of the etcd cluster for a test.</summary>
 public sealed record EtcdSetup
 {
-    /// <summary>One or three.</summary>
+    /// <summary>The number of members: 1 or 3.</summary>
     public int Members { get; init; } = 1;
 
-    /// <summary>An address of this machine; <c>::1</c> for IPv6.</summary>
+    /// <summary>The local address to listen on. Use <c>::1</c> for IPv6.</summary>
     public string Address { get; init; } = "127.0.0.1";
 
-    /// <summary>Null: etcd's default of 2 GB.</summary>
+    /// <summary>The backend quota, or null for etcd's default of 2 GB.</summary>
     public long? QuotaBytes { get; init; }
 
-    /// <summary>Clients must use TLS and show a certificate of this authority; null: plain.</summary>
+    /// <summary>If set, clients must use TLS with a certificate from this CA. If null, they use plain HTTP.</summary>
     public TestCertificates? Certificates { get; init; }
 
-    /// <summary>It answers the old v2 protocol too.</summary>
+    /// <summary>Whether etcd also serves the v2 API.</summary>
     public bool AnswersV2 { get; init; }
 
-    /// <summary>Elections are over in about this time; the shortest TTL is about one and a half times as long.</summary>
+    /// <summary>The Raft election timeout. The minimum lease TTL is about 1.5 times as long.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Where data and output go; null: a temporary folder that is deleted in the end.</summary>
+    /// <summary>
+    /// The directory for data and logs, or null for a temporary directory that is deleted afterwards.
+    /// </summary>
     public string? Folder { get; init; }
 
-    /// <summary>The first member's port for clients, taken when it is free; null: any.</summary>
+    /// <summary>The client port of the first member, which is used if it is free. Null means any port.</summary>
     public int? FirstPort { get; init; }
 }

@@ -6,7 +6,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Etcd;
 
-/// <summary>An authority, a server's and a client's certificate as PEM files, made for one test.</summary>
+/// <summary>
+/// A CA certificate, a server certificate and a client certificate as PEM files, generated for one test.
+/// </summary>
 public sealed class TestCertificates
 {
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1";
@@ -28,11 +30,13 @@ public sealed class TestCertificates
     public string ClientCertificate { get; }
     public string ClientKey { get; }
 
-    /// <summary>Both in one file.</summary>
+    /// <summary>One file with both the client certificate and its key.</summary>
     public string ClientCertificateWithKey { get; }
 
-    /// <summary>The server's is valid for <c>localhost</c> and the loopback addresses.</summary>
-    /// <param name="areExpired">Their time was over ten days ago.</param>
+    /// <summary>
+    /// Generates the files. The server certificate is valid for <c>localhost</c> and the loopback addresses.
+    /// </summary>
+    /// <param name="areExpired">Whether to generate certificates that expired ten days ago.</param>
     public static TestCertificates Create(string folder, bool areExpired = false)
     {
         Directory.CreateDirectory(folder);
@@ -41,12 +45,12 @@ public sealed class TestCertificates
         var notAfter = notBefore.AddDays(30);
         using var authorityKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var authorityRequest = new CertificateRequest("CN=test authority", authorityKey, HashAlgorithmName.SHA256);
-        authorityRequest.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        authorityRequest.CertificateExtensions.Add(CreateBasicConstraints(isAuthority: true));
         authorityRequest.CertificateExtensions.Add(
-            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true)
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true)
         );
         authorityRequest.CertificateExtensions.Add(
-            new X509SubjectKeyIdentifierExtension(authorityRequest.PublicKey, false)
+            new X509SubjectKeyIdentifierExtension(authorityRequest.PublicKey, critical: false)
         );
         using var authority = authorityRequest.CreateSelfSigned(notBefore, notAfter);
         File.WriteAllText(files.Authority, authority.ExportCertificatePem());
@@ -59,7 +63,7 @@ public sealed class TestCertificates
         return files;
     }
 
-    /// <summary>Shows the client's certificate, and trusts this authority alone.</summary>
+    /// <summary>Creates TLS options that present the client certificate and trust only this CA.</summary>
     public SslClientAuthenticationOptions ForClient()
     {
         var trust = new X509ChainPolicy
@@ -68,16 +72,19 @@ public sealed class TestCertificates
             RevocationMode = X509RevocationMode.NoCheck,
         };
         trust.CustomTrustStore.ImportFromPemFile(Authority);
-        return new()
+        return new SslClientAuthenticationOptions
         {
             ClientCertificateContext = SslStreamCertificateContext.Create(
                 X509Certificate2.CreateFromPemFile(ClientCertificate, ClientKey),
-                null,
+                additionalCertificates: null,
                 offline: true
             ),
             CertificateChainPolicy = trust,
         };
     }
+
+    private static X509BasicConstraintsExtension CreateBasicConstraints(bool isAuthority) =>
+        new(isAuthority, hasPathLengthConstraint: false, pathLengthConstraint: 0, critical: true);
 
     private static void Issue(
         X509Certificate2 authority,
@@ -89,16 +96,17 @@ public sealed class TestCertificates
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
+        request.CertificateExtensions.Add(CreateBasicConstraints(isAuthority: false));
 
-        // A server that etcd's own gateway dials is its own client too, so it gets both usages.
+        // etcd's gateway connects to its own server with the server certificate, so that certificate also needs the
+        // client usage.
         var usages = new OidCollection();
         foreach (var oid in new[] { usage, ClientUsage }.Distinct())
         {
             usages.Add(new Oid(oid));
         }
 
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, false));
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, critical: false));
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName("localhost");
         names.AddIpAddress(IPAddress.Loopback);

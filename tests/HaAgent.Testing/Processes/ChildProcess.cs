@@ -2,31 +2,34 @@ using System.Diagnostics;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>What to start. No shell sees the arguments.</summary>
+/// <summary>Describes a process to start. The arguments are not interpreted by a shell.</summary>
 public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Arguments)
 {
-    /// <summary>Standard output and error are appended here.</summary>
+    /// <summary>The file to which standard output and standard error are appended.</summary>
     public required string LogFile { get; init; }
 
-    /// <summary>... or go into this named pipe, and whoever reads it writes the log file.</summary>
+    /// <summary>A named pipe that receives the output instead. Its reader must then write the log file.</summary>
     public string? OutputPipe { get; init; }
 
     public string? WorkingFolder { get; init; }
 
-    /// <summary>Added to the environment; null removes a variable.</summary>
+    /// <summary>Variables to add to the environment. A null value removes a variable.</summary>
     public IReadOnlyDictionary<string, string?> Environment { get; init; } = new Dictionary<string, string?>();
 
-    /// <summary>It runs there; null: on this machine itself.</summary>
+    /// <summary>The network namespace in which the process runs, or null for the machine's own network.</summary>
     public TestHost? Host { get; init; }
 
     /// <summary>A command that runs before privileges are dropped and then executes its remaining arguments.</summary>
     public IReadOnlyList<string> Wrapper { get; init; } = [];
 
-    /// <summary>Run as <see cref="ServiceUser"/>.</summary>
+    /// <summary>Whether to run the process as <see cref="ServiceUser"/>.</summary>
     public bool Unprivileged { get; init; } = true;
 }
 
-/// <summary>A server that a test has started: in a session of its own, output in a file, killed with its children at the end.</summary>
+/// <summary>
+/// A background process of a test. It runs in its own session and writes its output to a file. Disposing it kills the
+/// whole session.
+/// </summary>
 public sealed class ChildProcess : IAsyncDisposable
 {
     private static readonly TimeSpan DeathTakes = TimeSpan.FromSeconds(10);
@@ -45,13 +48,14 @@ public sealed class ChildProcess : IAsyncDisposable
 
     public bool HasExited => _process.HasExited;
 
-    /// <summary>Meaningful after the exit; 128 + signal when it was killed.</summary>
+    /// <summary>The exit code, which is 128 plus the signal number if a signal killed the process.</summary>
     public int ExitCode => _process.ExitCode;
 
     public static ChildProcess Start(ChildProcessSpec spec)
     {
-        // The shell only opens the log file and is replaced by exec, as are setsid, nsenter and setpriv: the pid is the server's own.
-        // A file, not a pipe: the server must neither block nor die when the test run does.
+        // The shell only opens the log file. It then calls exec, as do setsid, nsenter and setpriv, so the PID is that
+        // of the server. The output goes to a file because a pipe would block or kill the server if the test process
+        // hung or died.
         var start = new ProcessStartInfo(
             "/bin/sh",
             ["-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", spec.OutputPipe ?? spec.LogFile, "setsid"]
@@ -82,30 +86,30 @@ public sealed class ChildProcess : IAsyncDisposable
         return new ChildProcess(process, spec);
     }
 
-    /// <summary>False when it has ended already.</summary>
+    /// <summary>Sends a signal. Returns false if the process has already exited.</summary>
     public bool Send(Signal signal) => !_process.HasExited && LinuxProcesses.Send(Pid, signal);
 
-    /// <summary>SIGSTOP to the process and to all that it started in its session.</summary>
+    /// <summary>Sends SIGSTOP to every process in the session.</summary>
     public void Freeze() => SendToSession(Signal.Stop);
 
     public void Thaw() => SendToSession(Signal.Continue);
 
-    /// <summary>SIGKILL to the process alone, as a crash would be; returns when it is gone.</summary>
+    /// <summary>Simulates a crash by sending SIGKILL to this process only, and waits until it has exited.</summary>
     public async Task KillAsync()
     {
         Send(Signal.Kill);
         await WaitForExitAsync(DeathTakes);
     }
 
-    /// <summary>SIGKILL to everything in its session.</summary>
+    /// <summary>Sends SIGKILL to every process in the session.</summary>
     public async Task KillSessionAsync()
     {
         LinuxProcesses.KillAll(() => LinuxProcesses.OfSession(Pid));
         await WaitForExitAsync(DeathTakes);
     }
 
-    /// <summary>The exit code, once it has ended.</summary>
-    /// <exception cref="TimeoutException">It still runs after <paramref name="within"/>; the message ends with its last output.</exception>
+    /// <summary>Waits until the process has exited and returns its exit code.</summary>
+    /// <exception cref="TimeoutException">It is still running. The message contains its last output.</exception>
     public async Task<int> WaitForExitAsync(TimeSpan within)
     {
         using var deadline = new CancellationTokenSource(within);
@@ -117,12 +121,12 @@ public sealed class ChildProcess : IAsyncDisposable
         catch (OperationCanceledException)
         {
             throw new TimeoutException(
-                $"{Spec.Program} (process {Pid}) still runs after {within.TotalSeconds:0.#} s.\n{LastOutput()}"
+                $"{Spec.Program} (process {Pid}) is still running after {within.TotalSeconds:0.#} s.\n{LastOutput()}"
             );
         }
     }
 
-    /// <summary>The end of the log file, for a message.</summary>
+    /// <summary>Returns the last lines of the log file.</summary>
     public string LastOutput(int lines = 20) =>
         File.Exists(Spec.LogFile) ? string.Join('\n', File.ReadLines(Spec.LogFile).TakeLast(lines)) : "(no output)";
 

@@ -2,21 +2,24 @@ using System.Diagnostics;
 
 namespace HaAgent.Testing.Processes;
 
-/// <param name="Out">Standard output.</param>
-/// <param name="Err">Standard error.</param>
+/// <summary>The result of a command that has exited.</summary>
+/// <param name="Out">The standard output.</param>
+/// <param name="Err">The standard error.</param>
 public sealed record CommandResult(int ExitCode, string Out, string Err, TimeSpan Took)
 {
-    /// <summary>This result, if the exit code is zero.</summary>
-    /// <exception cref="InvalidOperationException">It is not; the message has the output.</exception>
+    /// <summary>Returns this result if the exit code is zero.</summary>
+    /// <exception cref="InvalidOperationException">The command failed. The message contains its output.</exception>
     public CommandResult OrThrow() =>
         ExitCode == 0 ? this : throw new InvalidOperationException($"Exit code {ExitCode}.\n{Out}\n{Err}");
 }
 
-/// <summary>A command that is run to its end.</summary>
+/// <summary>Runs a command to completion.</summary>
 public static class Command
 {
-    /// <param name="input">Given on standard input, which then ends.</param>
-    /// <exception cref="TimeoutException">It did not end within <paramref name="within"/>; it has been killed.</exception>
+    /// <summary>Runs a command and captures its output.</summary>
+    /// <param name="input">The complete standard input.</param>
+    /// <param name="unprivileged">Whether to run the command as <see cref="ServiceUser"/>.</param>
+    /// <exception cref="TimeoutException">The command did not exit in time and was killed.</exception>
     public static async Task<CommandResult> RunAsync(
         string program,
         IReadOnlyList<string> arguments,
@@ -56,7 +59,7 @@ public static class Command
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{string.Join(' ', words)}: no end after {within.TotalSeconds:0.#} s.");
+            throw new TimeoutException($"{string.Join(' ', words)}: did not exit within {within.TotalSeconds:0.#} s.");
         }
     }
 
@@ -69,7 +72,7 @@ public static class Command
         }
         catch (IOException)
         {
-            // It ended without reading its input: its exit code and output tell why.
+            // The command exited without reading its input. Its exit code and output show why.
         }
     }
 }

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>A command with somebody at its keyboard: what it says is read while it runs, it is answered, or interrupted as by Ctrl-C.</summary>
+/// <summary>
+/// A running command that a test uses as an operator would: the test reads its output, answers its prompts, or presses
+/// Ctrl-C.
+/// </summary>
 public sealed class Conversation : IAsyncDisposable
 {
     private readonly Process _process;
@@ -25,7 +28,7 @@ public sealed class Conversation : IAsyncDisposable
         IReadOnlyDictionary<string, string?> environment
     )
     {
-        // Background jobs of a script ignore SIGINT, and what they start inherits that.
+        // A background job of a shell script ignores SIGINT, and its children inherit that. Restore the default.
         var start = new ProcessStartInfo("env", ["--default-signal=INT", program, .. arguments])
         {
             UseShellExecute = false,
@@ -39,10 +42,12 @@ public sealed class Conversation : IAsyncDisposable
             start.Environment[name] = value;
         }
 
-        return new(Process.Start(start) ?? throw new InvalidOperationException($"{program} could not be started."));
+        return new Conversation(
+            Process.Start(start) ?? throw new InvalidOperationException($"{program} could not be started.")
+        );
     }
 
-    /// <summary>Standard output so far.</summary>
+    /// <summary>The standard output so far.</summary>
     public string Heard
     {
         get
@@ -55,7 +60,7 @@ public sealed class Conversation : IAsyncDisposable
     }
 
     public Task HearsAsync(string text, TimeSpan within) =>
-        Eventually.HoldsAsync($"it says '{text}' (so far: {Heard})", within, () =>
+        Eventually.HoldsAsync($"the output contains '{text}' (so far: {Heard})", within, () =>
             Heard.Contains(text, StringComparison.Ordinal)
         );
 
@@ -65,11 +70,11 @@ public sealed class Conversation : IAsyncDisposable
         await _process.StandardInput.FlushAsync();
     }
 
-    /// <summary>Ctrl-C.</summary>
+    /// <summary>Sends SIGINT, as Ctrl-C does.</summary>
     public void Interrupt() => LinuxProcesses.Send(_process.Id, Signal.Interrupt);
 
-    /// <summary>Its end, which must come by itself.</summary>
-    /// <exception cref="TimeoutException">It did not come.</exception>
+    /// <summary>Waits until the command exits on its own.</summary>
+    /// <exception cref="TimeoutException">The command is still running.</exception>
     public async Task<CommandResult> EndAsync(TimeSpan within)
     {
         await _process.WaitForExitAsync().WaitAsync(within);

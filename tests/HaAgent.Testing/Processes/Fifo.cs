@@ -3,7 +3,7 @@ using System.Text;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>One end of a named pipe. It never waits: neither for the other end, nor for room, nor for something to read.</summary>
+/// <summary>One end of a named pipe. Opening, reading and writing never block.</summary>
 public sealed partial class Fifo : IDisposable
 {
     private const int WriteOnly = 0x1;
@@ -18,7 +18,7 @@ public sealed partial class Fifo : IDisposable
 
     private Fifo(string path, int file) => (_path, _file) = (path, file);
 
-    /// <summary>Makes the pipe, for <see cref="ServiceUser"/>.</summary>
+    /// <summary>Creates a named pipe that <see cref="ServiceUser"/> owns.</summary>
     public static void Create(string path)
     {
         if (mkfifo(path, OwnerOnly) != 0)
@@ -29,19 +29,20 @@ public sealed partial class Fifo : IDisposable
         ServiceUser.Own(path);
     }
 
-    /// <exception cref="IOException">Nobody has it open for reading.</exception>
+    /// <summary>Opens the write end of a pipe.</summary>
+    /// <exception cref="IOException">No process has the pipe open for reading.</exception>
     public static Fifo OpenForWriting(string path) =>
         open(path, WriteOnly | NonBlocking | CloseOnExec) is >= 0 and var file
             ? new Fifo(path, file)
             : throw Failure("open", path);
 
-    /// <summary>Whoever opens the pipe for writing from now on waits for nobody.</summary>
+    /// <summary>Opens the read end of a pipe. From then on, a writer can open the pipe without blocking.</summary>
     public static Fifo OpenForReading(string path) =>
         open(path, ReadAndWrite | NonBlocking | CloseOnExec) is >= 0 and var file
             ? new Fifo(path, file)
             : throw Failure("open", path);
 
-    /// <summary>Everything that was written since the last call, as ASCII.</summary>
+    /// <summary>Returns everything that was written since the last call, decoded as ASCII.</summary>
     public string ReadAll()
     {
         var text = new StringBuilder();
@@ -54,7 +55,7 @@ public sealed partial class Fifo : IDisposable
         return Marshal.GetLastPInvokeError() == TryAgain ? text.ToString() : throw Failure("read", _path);
     }
 
-    /// <summary>False when there is no room: then a writer that waits for room waits until somebody reads.</summary>
+    /// <summary>Writes to the pipe. Returns false if it is full, in which case a blocking writer would wait.</summary>
     public bool TryWrite(ReadOnlySpan<byte> bytes)
     {
         if (write(_file, bytes, bytes.Length) == bytes.Length)
@@ -65,10 +66,10 @@ public sealed partial class Fifo : IDisposable
         return Marshal.GetLastPInvokeError() == TryAgain ? false : throw Failure("write", _path);
     }
 
-    /// <summary>Writes empty lines until there is no room for one more.</summary>
+    /// <summary>Writes newlines until the pipe is completely full.</summary>
     public void Fill()
     {
-        var block = new byte[4096]; // what the kernel writes in one piece or not at all
+        var block = new byte[4096]; // PIPE_BUF, the largest atomic write
         block.AsSpan().Fill((byte)'\n');
         while (TryWrite(block)) { }
 
@@ -79,7 +80,7 @@ public sealed partial class Fifo : IDisposable
     {
         if (_file >= 0)
         {
-            _ = close(_file); // nothing is buffered on our side
+            _ = close(_file); // nothing is buffered, so an error loses no data
             _file = -1;
         }
     }

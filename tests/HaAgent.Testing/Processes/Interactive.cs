@@ -2,11 +2,12 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>A program that somebody watches on a terminal, and may end at any time.</summary>
+/// <summary>Runs the main function of the demo or the benchmark, and cancels it on Ctrl-C or SIGTERM.</summary>
 public static class Interactive
 {
-    /// <param name="run">Takes down what it has started before it returns, also when it is told to stop.</param>
-    /// <returns>The exit code: that of <paramref name="run"/>, 130 after Ctrl-C or SIGTERM, 1 when something did not come in time.</returns>
+    /// <summary>Runs <paramref name="run"/> and returns the exit code for the process.</summary>
+    /// <param name="run">The main function. It must stop the processes that it started, even if it is canceled.</param>
+    /// <returns>The result of <paramref name="run"/>, 130 after a signal, or 1 after a timeout.</returns>
     public static async Task<int> RunAsync(Func<CancellationToken, Task<int>> run)
     {
         using var stop = new CancellationTokenSource();
@@ -28,7 +29,7 @@ public static class Interactive
 
         void End(PosixSignalContext signal)
         {
-            signal.Cancel = true; // the clusters are taken down first
+            signal.Cancel = true; // do not exit before the clusters have been stopped
             stop.Cancel();
         }
     }

@@ -3,17 +3,17 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>A look into /proc, and the one way to send a signal.</summary>
+/// <summary>Lists processes from <c>/proc</c> and sends signals to them.</summary>
 public static partial class LinuxProcesses
 {
     private const int NoSuchProcess = 3;
 
-    /// <summary>Sends a signal; false when there is no such process.</summary>
+    /// <summary>Sends a signal. Returns false if the process does not exist.</summary>
     public static bool Send(int pid, Signal signal)
     {
         if (pid <= 1)
         {
-            throw new ArgumentOutOfRangeException(nameof(pid), pid, "Only a process of one's own is ever signalled.");
+            throw new ArgumentOutOfRangeException(nameof(pid), pid, "The PID must be greater than 1.");
         }
 
         if (kill(pid, (int)signal) == 0)
@@ -24,22 +24,22 @@ public static partial class LinuxProcesses
         return Marshal.GetLastPInvokeError() == NoSuchProcess
             ? false
             : throw new InvalidOperationException(
-                $"Signal {signal} to process {pid}: {Marshal.GetLastPInvokeErrorMessage()}"
+                $"Could not send signal {signal} to process {pid}: {Marshal.GetLastPInvokeErrorMessage()}"
             );
     }
 
-    /// <summary>Whether the process exists and is more than a zombie that waits to be collected.</summary>
+    /// <summary>Returns whether the process exists and is not a zombie.</summary>
     public static bool IsAlive(int pid) => Read(pid) is { State: not ('Z' or 'X') };
 
-    /// <summary>All living processes whose working folder is <paramref name="folder"/> or below it.</summary>
-    /// <remarks>PostgreSQL changes into its data directory, and so do all its processes: this finds them and nothing else.</remarks>
+    /// <summary>Returns the live processes whose working directory is <paramref name="folder"/> or below it.</summary>
+    /// <remarks>Every process of a PostgreSQL server has the data directory as its working directory.</remarks>
     public static IReadOnlyList<LinuxProcess> WorkingBelow(string folder)
     {
         var prefix = folder.TrimEnd('/') + "/";
         return [.. All().Where(p => (WorkingFolder(p.Pid) + "/").StartsWith(prefix, StringComparison.Ordinal))];
     }
 
-    /// <summary>All living processes of a session: what a leader has started, unless it left for a session of its own.</summary>
+    /// <summary>Returns the live processes of a session.</summary>
     public static IReadOnlyList<LinuxProcess> OfSession(int session) => [.. All().Where(p => p.Session == session)];
 
     public static IEnumerable<LinuxProcess> All()
@@ -56,7 +56,10 @@ public static partial class LinuxProcesses
         }
     }
 
-    /// <summary>Kills a set of processes again and again until it is empty: what forks while we look is caught by the next look.</summary>
+    /// <summary>
+    /// Kills the processes that <paramref name="find"/> returns until it returns none. The repetition catches children
+    /// that were forked in the meantime.
+    /// </summary>
     public static void KillAll(Func<IReadOnlyList<LinuxProcess>> find)
     {
         for (var round = 0; round < 200; round++)
@@ -72,7 +75,8 @@ public static partial class LinuxProcesses
                 Send(process.Pid, Signal.Kill);
             }
 
-            Thread.Sleep(5); // the kernel takes a moment; there is no event for processes that are not our children
+            // The exit of a process that is not our child causes no notification, so poll.
+            Thread.Sleep(5);
         }
 
         throw new InvalidOperationException(
@@ -80,7 +84,7 @@ public static partial class LinuxProcesses
         );
     }
 
-    /// <summary>The facts of one process; null when it does not exist.</summary>
+    /// <summary>Reads the state of a process. Returns null if it does not exist.</summary>
     public static LinuxProcess? Read(int pid)
     {
         string stat;
@@ -95,7 +99,7 @@ public static partial class LinuxProcesses
             return null;
         }
 
-        // The name is in parentheses and may contain any character: what follows the last one is plain.
+        // The process name is in parentheses and may contain any character, so parse only the fields after it.
         var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
         return new LinuxProcess(
             pid,
@@ -114,7 +118,7 @@ public static partial class LinuxProcesses
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return ""; // somebody else's, or just gone
+            return ""; // the process belongs to another user or has just exited
         }
     }
 
@@ -125,7 +129,8 @@ public static partial class LinuxProcesses
 #pragma warning restore SYSLIB1054, IDE1006
 }
 
-/// <param name="State">As in proc(5): R, S, D, T (stopped), Z.</param>
+/// <summary>A process as <c>/proc</c> describes it.</summary>
+/// <param name="State">The state letter from proc(5), such as R, S, D, T (stopped) or Z (zombie).</param>
 /// <param name="Arguments">The argument vector, starting with the program. It has at least one element.</param>
 public sealed record LinuxProcess(int Pid, char State, int Parent, int Session, IReadOnlyList<string> Arguments)
 {

@@ -4,9 +4,9 @@ using System.Text;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>One datagram to the service manager.</summary>
-/// <param name="Order">From 0, in the order of arrival.</param>
-/// <param name="MonotonicMicroseconds">CLOCK_MONOTONIC when it was taken from the socket.</param>
+/// <summary>One sd_notify(3) message.</summary>
+/// <param name="Order">The position in the order of arrival, starting at 0.</param>
+/// <param name="MonotonicMicroseconds">The value of CLOCK_MONOTONIC when the message was received.</param>
 public sealed record Notification(int Order, IReadOnlyDictionary<string, string> Fields, long MonotonicMicroseconds)
 {
     public string? this[string name] => Fields.GetValueOrDefault(name);
@@ -16,7 +16,7 @@ public sealed record Notification(int Order, IReadOnlyDictionary<string, string>
     public override string ToString() => string.Join(' ', Fields.Select(field => $"{field.Key}={field.Value}"));
 }
 
-/// <summary>The service manager's end of <c>$NOTIFY_SOCKET</c>: takes and keeps what a service tells.</summary>
+/// <summary>Listens on <c>$NOTIFY_SOCKET</c> in place of systemd and records the messages of a service.</summary>
 public sealed class NotifySocket : IAsyncDisposable
 {
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
@@ -25,7 +25,8 @@ public sealed class NotifySocket : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _reading;
 
-    /// <param name="path">Of the socket; short, as sockets demand.</param>
+    /// <summary>Creates the socket and starts receiving.</summary>
+    /// <param name="path">The path of the socket, at most 107 characters long.</param>
     public NotifySocket(string path)
     {
         Path = path;
@@ -36,7 +37,9 @@ public sealed class NotifySocket : IAsyncDisposable
 
     public string Path { get; }
 
-    /// <summary>What systemd sets for a service with <c>Type=notify</c> and <c>WatchdogSec=</c>.</summary>
+    /// <summary>
+    /// Returns the variables that systemd sets for a service with <c>Type=notify</c> and <c>WatchdogSec=</c>.
+    /// </summary>
     public IReadOnlyDictionary<string, string?> Environment(TimeSpan watchdog) =>
         new Dictionary<string, string?>
         {
@@ -44,7 +47,7 @@ public sealed class NotifySocket : IAsyncDisposable
             ["WATCHDOG_USEC"] = watchdog.TotalMicroseconds.ToString("0", CultureInfo.InvariantCulture),
         };
 
-    /// <summary>Everything told so far.</summary>
+    /// <summary>The messages received so far.</summary>
     public IReadOnlyList<Notification> Taken
     {
         get
@@ -56,17 +59,17 @@ public sealed class NotifySocket : IAsyncDisposable
         }
     }
 
-    /// <summary>How many have been taken: a mark for <see cref="NextAsync"/>.</summary>
+    /// <summary>The number of messages received so far. Pass it to <see cref="NextAsync"/> to skip them.</summary>
     public int Count => Taken.Count;
 
-    /// <summary>Waits for the first one from <paramref name="mark"/> on that fits.</summary>
+    /// <summary>Waits for the first matching message at or after the position <paramref name="mark"/>.</summary>
     public Task<Notification> NextAsync(string what, int mark, TimeSpan within, Func<Notification, bool> fits) =>
-        Eventually.YieldsAsync($"the agent tells {what}", within, () =>
+        Eventually.YieldsAsync($"the agent reports {what}", within, () =>
             Task.FromResult(Taken.Skip(mark).FirstOrDefault(fits))
         );
 
-    /// <summary>CLOCK_MONOTONIC now, in microseconds.</summary>
-    /// <remarks>.NET's timestamps are of this clock on Linux, in nanoseconds.</remarks>
+    /// <summary>The current value of CLOCK_MONOTONIC, in microseconds.</summary>
+    /// <remarks>On Linux, a .NET timestamp is the value of this clock in nanoseconds.</remarks>
     public static long Now => TimeProvider.System.GetTimestamp() / 1000;
 
     public async ValueTask DisposeAsync()
@@ -89,13 +92,13 @@ public sealed class NotifySocket : IAsyncDisposable
                 var fields = lines.Select(line => line.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]);
                 lock (_gate)
                 {
-                    _taken.Add(new(_taken.Count, fields, Now));
+                    _taken.Add(new Notification(_taken.Count, fields, Now));
                 }
             }
         }
         catch (OperationCanceledException)
         {
-            // Disposed: nobody listens any more.
+            // The socket is being disposed.
         }
     }
 }

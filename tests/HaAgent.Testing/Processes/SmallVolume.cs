@@ -1,6 +1,6 @@
 namespace HaAgent.Testing.Processes;
 
-/// <summary>A volume of a given size on a folder: a disk that a test can fill without harm to the machine. It lies in memory.</summary>
+/// <summary>A tmpfs volume of a fixed size, which a test can fill without affecting the machine's disk.</summary>
 public sealed class SmallVolume : IDisposable
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(10);
@@ -12,10 +12,10 @@ public sealed class SmallVolume : IDisposable
 
     private string Ballast => Path.Combine(_folder, "ballast");
 
-    /// <summary>Why this machine mounts no volume; null when it does.</summary>
+    /// <summary>Returns the reason why volumes cannot be mounted on this machine, or null if they can.</summary>
     public static Task<string?> RefusedAsync() => Refused.Value;
 
-    /// <summary>Mounts one on a folder, which must be empty.</summary>
+    /// <summary>Mounts a volume on an empty directory.</summary>
     public static async Task<SmallVolume> MountAsync(string folder, int mebibytes)
     {
         (await MountOnAsync(folder, mebibytes)).OrThrow();
@@ -23,7 +23,7 @@ public sealed class SmallVolume : IDisposable
         return new SmallVolume(folder);
     }
 
-    /// <summary>Takes what room there is, to the last byte.</summary>
+    /// <summary>Fills the volume completely.</summary>
     public void Fill()
     {
         using var file = new FileStream(Ballast, FileMode.Append, FileAccess.Write, FileShare.None, bufferSize: 0);
@@ -34,12 +34,12 @@ public sealed class SmallVolume : IDisposable
         }
     }
 
-    /// <summary>Gives back what <see cref="Fill"/> has taken.</summary>
+    /// <summary>Frees the space that <see cref="Fill"/> has used.</summary>
     public void Free() => File.Delete(Ballast);
 
     public void Dispose()
     {
-        // Lazily: a process that is just ending may still have its working directory there.
+        // Unmount lazily, because a process that is still exiting may have its working directory on the volume.
         using var unmount = System.Diagnostics.Process.Start("umount", ["--lazy", _folder]);
         unmount.WaitForExit();
     }
@@ -61,14 +61,14 @@ public sealed class SmallVolume : IDisposable
     {
         if (!ServiceUser.IsRoot)
         {
-            return "Only root can mount a volume of a given size.";
+            return "Only root can mount a tmpfs volume.";
         }
 
         using var folder = TempFolder.Create("v");
         var result = await MountOnAsync(folder.Path, 1);
         if (result.ExitCode != 0)
         {
-            return $"This machine mounts no volume: {result.Err.Trim()}";
+            return $"This machine cannot mount a tmpfs volume: {result.Err.Trim()}";
         }
 
         new SmallVolume(folder.Path).Dispose();

@@ -2,11 +2,16 @@ using System.Globalization;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>Hosts on this machine, each with an address of its own, which can be cut off from one another.</summary>
-/// <remarks>They are network namespaces on one bridge. The tests themselves are at its end, and so is etcd, at another address.</remarks>
+/// <summary>A virtual network in which a test can create partitions.</summary>
+/// <remarks>
+/// Each host is a network namespace with its own address, attached to one bridge. The test process and etcd use two
+/// addresses of the bridge itself.
+/// </remarks>
 public sealed class TestNetwork : IAsyncDisposable
 {
-    /// <summary>Nobody has it: what is sent there is lost without a word, as on a broken line.</summary>
+    /// <summary>
+    /// A MAC address that no host has. Packets sent to it are dropped without an error, as in a real partition.
+    /// </summary>
     private const string NobodysHardware = "02:00:00:00:00:01";
 
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(10);
@@ -17,17 +22,17 @@ public sealed class TestNetwork : IAsyncDisposable
 
     private TestNetwork(int number) => _number = number;
 
-    /// <summary>Of every host, and of etcd.</summary>
+    /// <summary>The subnet of all hosts and of etcd, in CIDR notation.</summary>
     public string Subnet => Address(0) + "/24";
 
-    /// <summary>Where etcd is to listen.</summary>
+    /// <summary>The address on which etcd must listen.</summary>
     public string StoreAddress => Address(2);
 
     private string Bridge => $"hatest{_number}";
 
     public TestHost this[string name] => _hosts[name];
 
-    /// <summary>Why this machine makes no such network; null when it does.</summary>
+    /// <summary>Returns the reason why a network cannot be created on this machine, or null if it can.</summary>
     public static Task<string?> RefusedAsync() => Refused.Value;
 
     public static async Task<TestNetwork> CreateAsync(IEnumerable<string> names)
@@ -49,11 +54,13 @@ public sealed class TestNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Nothing reaches the store or the other hosts from this one any more. Who writes from outside still gets through.</summary>
+    /// <summary>
+    /// Drops the packets from a host to etcd and to the other hosts. The test's clients can still reach it.
+    /// </summary>
     public Task CutAsync(string name) =>
         CutAsync(name, [StoreAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
 
-    /// <summary>As <see cref="CutAsync(string)"/>, from the store alone.</summary>
+    /// <summary>Drops the packets from a host to etcd only.</summary>
     public Task CutFromStoreAsync(string name) => CutAsync(name, [StoreAddress]);
 
     public async Task HealAsync(string name)
@@ -65,14 +72,15 @@ public sealed class TestNetwork : IAsyncDisposable
     {
         foreach (var (index, host) in _hosts.Values.Index())
         {
-            await IpAsync("link", "delete", Cable(index)); // with the host it would go at some later time
+            // Deleting the namespace would also delete the veth pair, but asynchronously.
+            await IpAsync("link", "delete", Cable(index));
             await IpAsync("netns", "delete", host.Namespace);
         }
 
         await IpAsync("link", "delete", Bridge);
     }
 
-    /// <summary>The first number that no other run has taken.</summary>
+    /// <summary>Creates a bridge with the lowest number that no other test run is using.</summary>
     private static async Task<TestNetwork> BridgeAsync()
     {
         for (var number = 0; ; number++)
@@ -102,7 +110,7 @@ public sealed class TestNetwork : IAsyncDisposable
     {
         if (!ServiceUser.IsRoot)
         {
-            return "Only root can make hosts with a network of their own.";
+            return "Only root can create network namespaces.";
         }
 
         try
@@ -112,7 +120,7 @@ public sealed class TestNetwork : IAsyncDisposable
         }
         catch (Exception e) when (e is InvalidOperationException or System.ComponentModel.Win32Exception)
         {
-            return $"This machine makes no hosts with a network of their own: {e.Message}";
+            return $"This machine cannot create network namespaces: {e.Message}";
         }
     }
 
@@ -157,9 +165,10 @@ public sealed class TestNetwork : IAsyncDisposable
     private string Address(int last) => string.Create(CultureInfo.InvariantCulture, $"10.213.{_number}.{last}");
 }
 
-/// <param name="Namespace">As <c>ip netns list</c> tells it.</param>
+/// <summary>A host in a <see cref="TestNetwork"/>.</summary>
+/// <param name="Namespace">The name of its network namespace, as <c>ip netns list</c> shows it.</param>
 public sealed record TestHost(string Namespace, string Address)
 {
-    /// <summary>What to put before a command so that it runs on this host. Only root can do that.</summary>
+    /// <summary>The arguments to put before a command so that it runs on this host. This requires root.</summary>
     public IReadOnlyList<string> CommandPrefix => ["nsenter", $"--net=/run/netns/{Namespace}", "--"];
 }
