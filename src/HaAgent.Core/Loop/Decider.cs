@@ -8,120 +8,182 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>From everything one node knows to the one thing it does next. Pure: the same view always yields the same decision.</summary>
+/// <summary>
+/// Chooses the next action of a node by evaluating the rules. This is a pure function: the same view always yields the
+/// same decision.
+/// </summary>
 public static class Decider
 {
-    /// <summary>The order in which the rules are asked. Some tables have an answer for each view that they are read for: then nothing below them is read.</summary>
+    /// <summary>The rule id that is reported when a rule has thrown an exception.</summary>
+    private const string FailedRuleId = "E10";
+
+    /// <summary>The rule sets in evaluation order. The first decision wins.</summary>
     public static ImmutableArray<RuleTable> Tables { get; } =
     [
-        new("Fencing", "first, in every turn", _ => true, Fencing.Rules) { OnFailure = RuleFailure.Exit },
-        new("Renewal", "second, in every turn", _ => true, Renewal.Rules) { OnFailure = RuleFailure.Exit },
-        new("Requests", "in every turn", _ => true, Requests.Rules) { OnFailure = RuleFailure.Skip },
         new(
-            "Switchover, archiving",
-            "while the agent is to end, its server is down, and an archiver still works",
-            Switchover.GoesOnBesideJob,
-            Switchover.WhileArchiving
-        ),
-        new("Running job", "while a job runs; then nothing below is", v => v.Job is not null, RunningJob.Rules),
+            "Fencing",
+            "Evaluated first in every iteration, these rules stop a server that must no longer accept writes.",
+            _ => true,
+            Fencing.All
+        )
+        {
+            OnFailure = RuleFailure.Exit,
+        },
         new(
-            "Shutdown",
-            "once the agent was told to end; then nothing below is",
-            v => v.State.ShutdownRequested,
-            Shutdown.Rules
-        ),
+            "Renewal",
+            "Evaluated in every iteration, these rules renew or release the lease of the leader lock.",
+            _ => true,
+            Renewal.All
+        )
+        {
+            OnFailure = RuleFailure.Exit,
+        },
         new(
-            "Bootstrap",
-            "while this node creates the cluster; then nothing below is",
-            v => v.State.Operation is Bootstrap,
-            Bootstrap.Rules
-        ),
-        new(
-            "Schedule",
-            "when a restart is planned for later",
-            v => v.State.ScheduledRestart is not null,
-            Schedule.Rules
+            "Requests",
+            "Evaluated in every iteration, this rule handles requests that arrive through the REST API.",
+            _ => true,
+            Requests.All
         )
         {
             OnFailure = RuleFailure.Skip,
         },
-        new("Restart", "while a restart is under way", v => v.State.Operation is Restart, Restart.Rules),
+        new(
+            "Handover during archiving",
+            "These rules hand over the leader lock while an exiting agent waits for the WAL archiver.",
+            HandoverRules.IsWaitingForArchiver,
+            HandoverRules.WhileArchiving
+        ),
+        new(
+            "Running job",
+            "These rules apply while a job such as a start, a stop, pg_rewind or a base backup is running.",
+            view => view.Job is not null,
+            RunningJob.All
+        ),
+        new(
+            "Shutdown",
+            "These rules apply after the agent has been asked to exit.",
+            view => view.State.ShutdownRequested,
+            Shutdown.All
+        ),
+        new(
+            "Bootstrap",
+            "These rules apply while this node is creating a new cluster.",
+            view => view.State.Operation is Bootstrap,
+            BootstrapRules.All
+        ),
+        new(
+            "Scheduled restart",
+            "These rules apply while a restart is scheduled.",
+            view => view.State.ScheduledRestart is not null,
+            Schedule.All
+        )
+        {
+            OnFailure = RuleFailure.Skip,
+        },
+        new(
+            "Restart",
+            "These rules apply during a restart that an operator has requested.",
+            view => view.State.Operation is Restart,
+            RestartRules.All
+        ),
         new(
             "Reinitialization",
-            "while a new copy is to be made",
-            v => v.State.Operation is Reinitialization,
-            Reinitialization.Rules
+            "These rules apply while the data directory is being replaced at an operator's request.",
+            view => view.State.Operation is Reinitialization,
+            ReinitializationRules.All
         ),
-        new("Gates", "before what the server's role asks for", _ => true, Gates.Rules),
         new(
-            "Switchover",
-            "from the stop of an old primary until the key is somebody else's",
-            v => v.State.Operation is Switchover,
-            Switchover.WhileDown
+            "Preconditions",
+            "These rules check the member name, the lease guard, the data directory and the cluster's keys in the DCS.",
+            _ => true,
+            Gates.All
+        ),
+        new(
+            "Handover",
+            "These rules apply during a switchover, after the primary has shut down.",
+            view => view.State.Operation is Switchover,
+            HandoverRules.All
         ),
         new(
             "Empty directory",
-            "when there is neither a data directory nor a server",
-            v => !v.Running() && v.Postgres.Directory is DataDirectory.Empty,
-            EmptyDirectory.Rules
+            "These rules apply when the data directory is empty and PostgreSQL is not running.",
+            view => !view.Running() && view.Postgres.Directory is DataDirectory.Empty,
+            EmptyDirectory.All
         ),
-        new("Stopped server", "when there is a data directory and no server", v => !v.Running(), StoppedServer.Rules),
+        new(
+            "Stopped server",
+            "These rules apply when there is a data directory but PostgreSQL is not running.",
+            view => !view.Running(),
+            StoppedServer.All
+        ),
         new(
             "Running primary",
-            "when the server runs as primary",
-            v => v.IsPrimary() && (!v.IsStartingUp() || v.Paused()),
-            RunningPrimary.Rules
+            "These rules apply when PostgreSQL runs as primary.",
+            view => view.IsPrimary() && (!view.IsStartingUp() || view.Paused()),
+            RunningPrimary.All
         ),
         new(
             "Standby leader",
-            "when the server runs in recovery, and this node holds the leader key of a standby cluster; then nothing below is",
-            v => v.IsReplica() && v.HasKey() && v.Settings.Standby is not null,
-            StandbyLeader.Rules
+            "These rules apply when PostgreSQL runs in recovery and this node leads a standby cluster.",
+            view => view.IsReplica() && view.HasKey() && view.Settings.Standby is not null,
+            StandbyLeader.All
         ),
-        new("Running replica", "when the server runs in recovery", v => v.IsReplica(), RunningReplica.Rules),
+        new(
+            "Running replica",
+            "These rules apply when PostgreSQL runs in recovery, and cover promotion, replication and the election.",
+            view => view.IsReplica(),
+            RunningReplica.All
+        ),
         new(
             "Starting server",
-            "when a server runs that is starting up, or cannot be asked what it is",
+            "These rules apply when PostgreSQL is starting up or does not respond to queries.",
             _ => true,
-            StartingServer.Rules
+            StartingServer.All
         ),
     ];
 
-    /// <summary>Applies the rules to a view. An exception in a rule is passed on to the caller.</summary>
+    /// <summary>Evaluates the rules for a view. An exception in a rule propagates to the caller.</summary>
     public static Ruled Decide(NodeView view) => Decide(view, Tables, faults: null);
 
-    /// <param name="faults">If given, it receives the exceptions after which the agent can safely go on.</param>
-    internal static Ruled Decide(NodeView view, ImmutableArray<RuleTable> tables, FaultBarrier? faults)
+    /// <summary>Evaluates the given rule sets for a view.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="ruleSets">The rule sets in evaluation order.</param>
+    /// <param name="faults">
+    /// Receives the exceptions after which the agent can safely continue. If null, all exceptions propagate.
+    /// </param>
+    internal static Ruled Decide(NodeView view, ImmutableArray<RuleTable> ruleSets, FaultBarrier? faults)
     {
         ArgumentNullException.ThrowIfNull(view);
-        foreach (var table in tables)
+        foreach (var ruleSet in ruleSets)
         {
             try
             {
-                if (table.IsReadFor(view) && table.Decide(view) is { } ruled)
+                if (ruleSet.IsReadFor(view) && ruleSet.Decide(view) is { } decision)
                 {
-                    return ruled;
+                    return decision;
                 }
             }
-            catch (Exception e) when (faults is not null && MayContinueAfterFailure(table, view))
+            catch (Exception exception) when (faults is not null && MayContinueAfterFailure(ruleSet, view))
             {
-                faults.Report($"the rule table \"{table.Name}\"", e);
-                if (table.OnFailure == RuleFailure.Wait)
+                faults.Report($"the rule set \"{ruleSet.Name}\"", exception);
+                if (ruleSet.OnFailure == RuleFailure.Wait)
                 {
-                    return new("E10", new Decision.Wait(new(ReasonId.RuleFailed, new() { Text = table.Name })));
+                    var reason = new Reason(ReasonId.RuleFailed, new Facts { Text = ruleSet.Name });
+                    return new Ruled(FailedRuleId, new Decision.Wait(reason));
                 }
             }
         }
 
-        throw new UnreachableException("no rule has decided: the last one always does");
+        throw new UnreachableException("No rule returned a decision, although the last rule always does.");
     }
 
-    private static bool MayContinueAfterFailure(RuleTable table, NodeView view) =>
-        table.OnFailure switch
+    private static bool MayContinueAfterFailure(RuleTable ruleSet, NodeView view) =>
+        ruleSet.OnFailure switch
         {
             RuleFailure.Skip => true,
 
-            // Waiting would ignore a request to exit, or keep the lock from members whose server could lead.
+            // Waiting must not ignore a request to exit, or hold the lock for a server that is not acting as the
+            // leader.
             RuleFailure.Wait => !view.State.ShutdownRequested && (!view.HasKey() || RunsAsLeader(view)),
             _ => false,
         };

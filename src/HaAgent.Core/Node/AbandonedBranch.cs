@@ -1,3 +1,4 @@
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
@@ -5,79 +6,127 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Is a position on a branch that the cluster has left? Then its length says nothing of what it has of the cluster's history.</summary>
+/// <summary>
+/// Detects WAL positions on a timeline branch that the cluster has abandoned. A higher LSN on such a branch does not
+/// mean that the server has more of the cluster's commits.
+/// </summary>
 internal static class AbandonedBranch
 {
-    /// <remarks>Of a standby cluster the store knows no history: its timelines begin and end elsewhere.</remarks>
-    /// <param name="name">Whose position it is: this node's, or one's that has told it in an answer.</param>
-    /// <param name="told">The timeline that it told with it.</param>
-    public static bool Holds(NodeView v, NodeName name, Timeline told, Lsn position) =>
-        v.Settings.Standby is null
-        && (v.Cluster?.WasLeftBy(Newest(v, name, told), position) == true || (name == v.Self && WasLeftBehind(v)));
+    /// <summary>Returns whether a member's position lies on an abandoned branch.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="name">This node, or a peer that has reported its position.</param>
+    /// <param name="reportedTimeline">The timeline that was reported with the position.</param>
+    /// <param name="position">The reported LSN.</param>
+    /// <remarks>
+    /// Always false in a standby cluster, because the DCS does not hold the timeline history of the remote primary.
+    /// </remarks>
+    public static bool Holds(NodeView view, NodeName name, Timeline reportedTimeline, Lsn position)
+    {
+        if (view.Settings.Standby is not null)
+        {
+            return false;
+        }
 
-    /// <summary>This node keeps its position to itself while nobody leads: it will not take the key, and nobody is to wait for it.</summary>
-    public static bool MustNotBeWaitedFor(NodeView v) =>
-        v.Unlocked()
-        && v.IsReplica()
-        && (v.HasLeftHistory() || (v.Settings.Standby is null && (WasLeftBehind(v) || v.GuardIsGone())));
+        var isPastSwitchPoint = view.Cluster?.WasLeftBy(Newest(view, name, reportedTimeline), position) == true;
+        return isPastSwitchPoint || (name == view.Self && WasLeftBehind(view));
+    }
 
     /// <summary>
-    /// The line of the last promotion may be missing in the store: its leader was stopped before it wrote it down. Who was primary itself,
-    /// and has streamed from nobody since, leaves the lead to one that has gone on to a newer timeline from less than is here. So does one whose history
-    /// was in doubt and could not be compared with the leader's, and every replica when the last leader was never seen as primary.
+    /// Returns whether this replica must omit its position from REST responses during an election. It will not take the
+    /// lock, so the other candidates must not yield to it.
+    /// </summary>
+    public static bool MustNotBeWaitedFor(NodeView view)
+    {
+        if (!view.Unlocked() || !view.IsReplica())
+        {
+            return false;
+        }
+
+        return view.HasLeftHistory() || (view.Settings.Standby is null && (WasLeftBehind(view) || view.GuardIsGone()));
+    }
+
+    /// <summary>
+    /// Detects a promotion that is missing from <c>/history</c> because that leader stopped before it could record it.
+    /// The evidence is a peer on a newer timeline with a lower LSN than this node.
     /// </summary>
     /// <remarks>
-    /// Not for longer than a lease, for that one may have been promoted by somebody's hand, and wait for this one. Not to one that was on
-    /// that timeline already while this node led, nor to who has just given the lead away.
+    /// The result is true for at most one <c>ttl</c> after the loss of the leader, because the peer may have been
+    /// promoted by hand and may be waiting for this node.
     /// </remarks>
-    private static bool WasLeftBehind(NodeView v)
+    private static bool WasLeftBehind(NodeView view)
     {
-        var (mine, position) = (Newest(v, v.Self, v.Timeline()), v.Position());
+        var (timeline, position) = (Newest(view, view.Self, view.Timeline()), view.Position());
+        if (!MayHaveMissedPromotion(view) || !timeline.IsKnown || !position.IsKnown)
+        {
+            return false;
+        }
+
         if (
-            !(v.State.Lineage.WroteOn.IsKnown || v.State.Lineage.State == RewindState.CheckDue || WasLedUntold(v))
-            || !mine.IsKnown
-            || !position.IsKnown
-            || v.State.Store.Loss is not { } loss
-            || v.At >= loss.At + v.Settings.Ttl
-            || v.Cluster?.TellsTheEndOf(mine) != false
+            view.State.Store.Loss is not { } loss
+            || view.At >= loss.At + view.Settings.Ttl
+            || view.Cluster?.TellsTheEndOf(timeline) != false
         )
         {
             return false;
         }
 
-        return v.State.Peers.Answers.Values.Any(reading =>
-            reading.Answer
-                is PeerAnswer.Answered { InRecovery: true, Position.IsKnown: true, Tags.NoFailover: false } peer
-            && peer.Timeline > mine
-            && peer.Position < position
-            && !(loss.Leader == reading.Name && loss.ByExpiry == false)
-            && !(loss.Leader == v.Self && v.State.Store.LastLed?.Find(reading.Name)?.Timeline >= peer.Timeline)
-        );
+        return view.State.Peers.Answers.Values.Any(reading => ShowsUnrecordedPromotion(view, loss, reading, timeline));
     }
 
     /// <summary>
-    /// The last leader took the lock as a replica, and its agent stood still before it could say that it was promoted. What is on a newer
-    /// timeline than this node comes from there, then, as far as anybody can tell.
+    /// True for a former primary that has not streamed since, for a server whose divergence check is still due, and for
+    /// every replica if the last leader was never seen as primary.
     /// </summary>
-    /// <remarks>
-    /// Whether it had taken a write by then nobody can tell either. Who gave the key away did not stand still: then positions decide as ever.
-    /// </remarks>
-    private static bool WasLedUntold(NodeView v) =>
-        v.State.Store.LastLed is { LeaderMember: { Role: "replica" or "promoted" } led }
-        && v.State.Store.Loss is { ByExpiry: true } loss
-        && led.Name == loss.Leader
-        && led.Name != v.Self;
+    private static bool MayHaveMissedPromotion(NodeView view) =>
+        view.State.Lineage.WroteOn.IsKnown || view.State.Lineage.State == RewindState.CheckDue || WasLedUntold(view);
+
+    private static bool ShowsUnrecordedPromotion(
+        NodeView view,
+        LeaderLoss loss,
+        PeerReading reading,
+        Timeline localTimeline
+    )
+    {
+        if (
+            reading.Answer
+            is not PeerAnswer.Answered { InRecovery: true, Position.IsKnown: true, Tags.NoFailover: false } peer
+        )
+        {
+            return false;
+        }
+
+        // Ignore a peer that has just released the lock, and one that was already on its timeline while this node led.
+        var hasReleasedLock = loss.Leader == reading.Name && loss.ByExpiry == false;
+        var wasAlreadyOnTimeline =
+            loss.Leader == view.Self && view.State.Store.LastLed?.Find(reading.Name)?.Timeline >= peer.Timeline;
+        var hasForkedEarlier = peer.Timeline > localTimeline && peer.Position < view.Position();
+        return hasForkedEarlier && !hasReleasedLock && !wasAlreadyOnTimeline;
+    }
 
     /// <summary>
-    /// A server that streams from nobody may speak of a timeline that it left minutes ago; its record was written while it knew better.
+    /// Returns whether the last leader acquired the lock as a replica and let it expire before publishing the primary
+    /// role. Any newer timeline is then assumed to come from its promotion.
     /// </summary>
-    private static Timeline Newest(NodeView v, NodeName name, Timeline told)
+    /// <remarks>
+    /// It cannot be known whether that leader accepted a write. If it released the lock instead, its agent was working,
+    /// and the usual comparison of positions applies.
+    /// </remarks>
+    private static bool WasLedUntold(NodeView view) =>
+        view.State.Store
+            is { LastLed.LeaderMember: { Role: "replica" or "promoted" } leader, Loss: { ByExpiry: true } loss }
+        && leader.Name == loss.Leader
+        && leader.Name != view.Self;
+
+    /// <summary>
+    /// A server that is not streaming may report a timeline that it left minutes ago, so a newer timeline in its member
+    /// key takes precedence.
+    /// </summary>
+    private static Timeline Newest(NodeView view, NodeName name, Timeline reportedTimeline)
     {
-        var (now, before) = (
-            v.Cluster?.Find(name)?.Timeline ?? default,
-            v.State.Store.LastLed?.Find(name)?.Timeline ?? default
+        var published = Timeline.Max(
+            view.Cluster?.Find(name)?.Timeline ?? Timeline.Unknown,
+            view.State.Store.LastLed?.Find(name)?.Timeline ?? Timeline.Unknown
         );
-        var published = now > before ? now : before;
-        return told.IsKnown && published > told ? published : told;
+        return reportedTimeline.IsKnown && published > reportedTimeline ? published : reportedTimeline;
     }
 }

@@ -2,11 +2,14 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What scripts were last told of the local server.</summary>
-/// <param name="Pid">Of the postmaster; 0: they know that it is down.</param>
-/// <param name="InRestart">An operator asked for its restart: its end is no stop, and what comes after it is no start.</param>
+/// <summary>The state of the local server that was last reported to the callback scripts.</summary>
+/// <param name="Role">The reported role.</param>
+/// <param name="Pid">The PID of the postmaster, or 0 if the server was reported as stopped.</param>
+/// <param name="InRestart">
+/// True during a requested restart, when the stop and the following start are not reported separately.
+/// </param>
 public sealed record AnnouncedRole(PostgresRole Role, int Pid, bool InRestart = false)
 {
-    /// <summary>By an earlier agent, of a primary whose end is still to be told.</summary>
+    /// <summary>A primary that a previous agent process reported, and whose stop has not been reported yet.</summary>
     internal static readonly AnnouncedRole ByAnEarlierAgent = new(PostgresRole.Primary, Pid: -1);
 }

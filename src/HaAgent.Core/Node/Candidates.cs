@@ -6,32 +6,47 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Whom to ask, and whether what they said is fresh enough to be used.</summary>
+/// <summary>
+/// Selects the members to poll in an election or a switchover, and decides whether their responses are recent enough to
+/// use.
+/// </summary>
 internal static class Candidates
 {
-    /// <summary>How long a complete round counts. An answer tells where a peer was; a minute-old one tells nothing.</summary>
+    /// <summary>How long the responses of a completed poll remain usable.</summary>
     public static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
 
-    /// <summary>Longest wait for a peer.</summary>
+    /// <summary>How long to wait for a peer's response.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Everybody who may be ahead of us: members now, and those of the last picture with a leader.</summary>
-    public static ImmutableArray<PeerAddress> Rivals(NodeView v)
+    /// <summary>
+    /// The previous leader has probably failed, so an election waits less long for it than for the other members.
+    /// </summary>
+    private static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Returns the members that may be ahead of this node, sorted by name: the current members and those of the last
+    /// snapshot that had a leader.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> Rivals(NodeView view)
     {
         var known = new SortedDictionary<string, PeerAddress>(StringComparer.Ordinal);
-        Add(known, v.State.Store.LastLed, v);
-        Add(known, v.Cluster, v);
+        Add(known, view.State.Store.LastLed, view);
+        Add(known, view.Cluster, view);
         return [.. known.Values];
     }
 
-    /// <summary>Those for whose answer it is worth to wait: they could lead in place of this node.</summary>
-    public static ImmutableArray<PeerAddress> ToHearFrom(NodeView v) =>
-        Rivals(v).RemoveAll(peer => SyncElection.MayLackCommits(v, peer.Name));
+    /// <summary>
+    /// Returns the other candidates that could be elected, and whose responses an election therefore waits for.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> ToHearFrom(NodeView view) =>
+        Rivals(view).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
 
-    /// <summary>Members that could take over from us: the requested one, or all that are not excluded.</summary>
-    public static ImmutableArray<PeerAddress> For(NodeView v, NodeName requested)
+    /// <summary>Returns the members that could take over from this node.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="requested">The only member to consider, or <see cref="NodeName.Nobody"/> for all members.</param>
+    public static ImmutableArray<PeerAddress> For(NodeView view, NodeName requested)
     {
-        if (v.Cluster is not { } cluster)
+        if (view.Cluster is not { } cluster)
         {
             return [];
         }
@@ -39,110 +54,143 @@ internal static class Candidates
         return
         [
             .. from member in cluster.Members
-            where
-                member.Name != v.Self
-                && member.ApiUrl is not null
-                && !member.Tags.NoFailover
-                && (requested.IsNobody || member.Name == requested)
-            select new PeerAddress(member.Name, member.ApiUrl!), // filtered one line above
+            where member.Name != view.Self && member.ApiUrl is not null && !member.Tags.NoFailover
+            where requested.IsNobody || member.Name == requested
+            select new PeerAddress(member.Name, member.ApiUrl!), // The filter excludes null.
         ];
     }
 
-    /// <inheritdoc cref="For"/>
-    public static ImmutableArray<PeerAddress> All(NodeView v) => For(v, NodeName.Nobody);
+    /// <summary>Returns all members that could take over from this node.</summary>
+    public static ImmutableArray<PeerAddress> All(NodeView view) => For(view, NodeName.Nobody);
 
-    /// <summary>As <see cref="For"/>, without those that may lack a commit: where only synchronous standbys lead, another would have the key in vain.</summary>
-    public static ImmutableArray<PeerAddress> Successors(NodeView v, NodeName requested = default) =>
-        For(v, requested).RemoveAll(peer => SyncElection.MayLackCommits(v, peer.Name));
+    /// <summary>
+    /// Like <see cref="For"/>, but without the members that synchronous mode would not let become leader.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> Successors(NodeView view, NodeName requested = default) =>
+        For(view, requested).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
 
-    /// <summary>A leader whose lease has ended is waited for less long than those who may be ahead of us.</summary>
-    private static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(1);
+    /// <summary>Polls the members, or waits for a poll in progress.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="peers">The members to poll.</param>
+    /// <param name="since">Responses to polls before this instant are ignored.</param>
+    /// <param name="reason">The reason for the returned decision.</param>
+    /// <returns>Null if there is a recent result for every member.</returns>
+    public static Decision? Ask(NodeView view, ImmutableArray<PeerAddress> peers, Instant since, Reason reason)
+    {
+        if (view.State.Peers.AskingSince is { } pollStart && view.At < pollStart + Timeout)
+        {
+            return new Decision.Wait(reason, pollStart + Timeout);
+        }
 
-    /// <summary>Asks these members where they are, or waits for as long as they may take to say it; null: all have answered.</summary>
-    /// <param name="since">What they said before does not count.</param>
-    public static Decision? Ask(NodeView v, ImmutableArray<PeerAddress> peers, Instant since, Reason why) =>
-        v.State.Peers.AskingSince is { } asking && v.At < asking + Timeout ? new Decision.Wait(why, asking + Timeout)
-        : AreFresh(v, peers, since) ? null
-        : new Decision.AskPeers(peers, Timeout, why);
+        return AreFresh(view, peers, since) ? null : new Decision.AskPeers(peers, Timeout, reason);
+    }
 
-    /// <summary>Everyone in <paramref name="asked"/> was asked at or after <paramref name="since"/>, and recently.</summary>
+    /// <summary>
+    /// Returns whether all <paramref name="asked"/> were polled recently, and not before <paramref name="since"/>.
+    /// </summary>
     /// <remarks>
-    /// What binds is <paramref name="since"/>. The other bound is as long as a round with a silent peer may take, or the answers of
-    /// the others would be old before that one's silence is known, for ever.
+    /// The age limit includes the poll timeout. Otherwise the responses of the reachable members would always be too
+    /// old by the time an unreachable member has timed out.
     /// </remarks>
-    public static bool AreFresh(NodeView v, ImmutableArray<PeerAddress> asked, Instant since) =>
-        asked.All(peer => IsFresh(v, peer.Name, since));
+    public static bool AreFresh(NodeView view, ImmutableArray<PeerAddress> asked, Instant since) =>
+        asked.All(peer => IsFresh(view, peer.Name, since));
 
-    public static bool IsFresh(NodeView v, NodeName name, Instant since) =>
-        v.State.Peers.Answers.TryGetValue(name, out var reading)
+    public static bool IsFresh(NodeView view, NodeName name, Instant since) =>
+        view.State.Peers.Answers.TryGetValue(name, out var reading)
         && reading.AskedAt >= since
-        && v.At < reading.AskedAt + Timeout + Fresh;
+        && view.At < reading.AskedAt + Timeout + Fresh;
 
-    /// <summary>All who must be heard before a race have answered, and so has the own server.</summary>
-    public static bool AreIn(NodeView v, Instant since)
+    /// <summary>
+    /// Returns whether the election can be decided: the local server and all electable peers have been polled at or
+    /// after <paramref name="since"/>.
+    /// </summary>
+    public static bool AreIn(NodeView view, Instant since)
     {
-        var former = v.State.Store.Loss?.Leader ?? NodeName.Nobody;
-        var waitNoMore = v.State.Peers.AskingSince is { } asking && v.At >= asking + FormerLeaderTimeout;
-        var members = ToHearFrom(v);
-        return v.Postgres.Sql is SqlReading.Answered own
+        var former = view.State.Store.Loss?.Leader ?? NodeName.Nobody;
+        var waitNoMore = view.State.Peers.AskingSince is { } asking && view.At >= asking + FormerLeaderTimeout;
+        var members = ToHearFrom(view);
+        return view.Postgres.Sql is SqlReading.Answered own
             && own.AskedAt >= since
-            && AreFresh(v, waitNoMore ? members.RemoveAll(peer => peer.Name == former) : members, since);
+            && AreFresh(view, waitNoMore ? members.RemoveAll(peer => peer.Name == former) : members, since);
     }
 
-    /// <summary>When to look again at a round that is under way.</summary>
-    public static Instant LookAgain(NodeView v)
+    /// <summary>Returns when to check a poll in progress again.</summary>
+    public static Instant LookAgain(NodeView view)
     {
-        var asking = v.State.Peers.AskingSince ?? v.At;
-        return v.At < asking + FormerLeaderTimeout ? asking + FormerLeaderTimeout
-            : v.At < asking + Timeout ? asking + Timeout
-            : v.At + Fresh; // a round of another kind, which may take longer
+        var pollStart = view.State.Peers.AskingSince ?? view.At;
+        if (view.At < pollStart + FormerLeaderTimeout)
+        {
+            return pollStart + FormerLeaderTimeout;
+        }
+
+        // A poll that was started by another rule may have a longer timeout.
+        return view.At < pollStart + Timeout ? pollStart + Timeout : view.At + Fresh;
     }
 
-    public static PeerReading? Of(NodeView v, NodeName name) => v.State.Peers.Answers.GetValueOrDefault(name);
+    /// <summary>Returns the result of the last poll of a member, or null if there is none.</summary>
+    public static PeerReading? Of(NodeView view, NodeName name) => view.State.Peers.Answers.GetValueOrDefault(name);
 
-    /// <summary>Those of <paramref name="asked"/> that could take over now.</summary>
-    public static ImmutableArray<NodeName> Able(NodeView v, ImmutableArray<PeerAddress> asked, Lsn target) =>
+    /// <summary>
+    /// Returns those of the <paramref name="asked"/> that are healthy and have reached the LSN
+    /// <paramref name="target"/>, if that is known.
+    /// </summary>
+    public static ImmutableArray<NodeName> Able(NodeView view, ImmutableArray<PeerAddress> asked, Lsn target) =>
         [
             .. asked
                 .Select(peer => peer.Name)
                 .Where(name =>
                     CandidateRanking.CanTakeOver(
-                        Of(v, name),
+                        Of(view, name),
                         target,
-                        v.Cluster?.Status.Optime ?? Lsn.Unknown,
-                        v.Settings.MaximumLagOnFailover,
-                        v.Settings.CheckTimeline ? v.Cluster?.ClusterTimeline ?? Timeline.Unknown : Timeline.Unknown
+                        view.Cluster?.Status.Optime ?? Lsn.Unknown,
+                        view.Settings.MaximumLagOnFailover,
+                        GetRequiredTimeline(view)
                     )
                 ),
         ];
 
     /// <summary>
-    /// Not the word of a replica that could never take over: because it lacks commits, or because it has no key of its own, so that it answers but
-    /// cannot reach the store. That one gets the time to come back. Nor that of the last synchronous leader: what it has more than its standbys was
-    /// acknowledged to nobody. Who says that it is a primary is heard always (S1).
+    /// Returns the timeline that <c>check_timeline</c> requires of a candidate, or unknown if any timeline is accepted.
     /// </summary>
-    public static bool Counts(NodeView v, PeerReading reading) =>
-        reading.Answer is PeerAnswer.Answered { InRecovery: false }
-        || (
-            !SyncElection.MayLackCommits(v, reading.Name)
-            && !SyncElection.IsLostLeader(v, reading)
-            && (v.Cluster?.Find(reading.Name) is not null || !v.IsLongUnled())
-        );
+    public static Timeline GetRequiredTimeline(NodeView view) =>
+        view.Settings.CheckTimeline && view.Cluster is { } cluster ? cluster.ClusterTimeline : Timeline.Unknown;
 
-    public static bool IsRival(NodeView v, NodeName name) => Rivals(v).Any(peer => peer.Name == name);
+    /// <summary>Returns whether a peer's response must be considered in the election.</summary>
+    public static bool Counts(NodeView view, PeerReading reading)
+    {
+        // A primary always counts, because electing another one would cause a split brain.
+        if (reading.Answer is PeerAnswer.Answered { InRecovery: false })
+        {
+            return true;
+        }
 
-    /// <summary>Who may never lead is ahead of nobody; but the last leader may still be one, whatever it is tagged.</summary>
-    private static void Add(SortedDictionary<string, PeerAddress> known, ClusterState? cluster, NodeView v)
+        // An asynchronous standby cannot be elected. The previous leader of a synchronous cluster may have more WAL
+        // than its standbys, but that WAL contains no acknowledged commit.
+        if (SyncElection.MayLackCommits(view, reading.Name) || SyncElection.IsLostLeader(view, reading))
+        {
+            return false;
+        }
+
+        // A peer that responds but has no member key cannot reach the DCS. It gets one ttl to reconnect.
+        return view.Cluster?.Find(reading.Name) is not null || !view.IsLongUnled();
+    }
+
+    public static bool IsRival(NodeView view, NodeName name) => Rivals(view).Any(peer => peer.Name == name);
+
+    /// <summary>
+    /// Skips members with <c>nofailover</c>, except for the previous leader, which may still be a primary.
+    /// </summary>
+    private static void Add(SortedDictionary<string, PeerAddress> known, ClusterState? cluster, NodeView view)
     {
         foreach (var member in cluster?.Members ?? [])
         {
             if (
-                member.Name != v.Self
+                member.Name != view.Self
                 && member.ApiUrl is { } url
-                && (!member.Tags.NoFailover || member.Name == v.State.Store.Loss?.Leader)
+                && (!member.Tags.NoFailover || member.Name == view.State.Store.Loss?.Leader)
             )
             {
-                known[member.Name.Value] = new(member.Name, url);
+                known[member.Name.Value] = new PeerAddress(member.Name, url);
             }
         }
     }

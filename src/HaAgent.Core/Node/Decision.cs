@@ -4,95 +4,118 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What this node will do next, and why. Exactly one per turn.</summary>
+/// <summary>
+/// The next action of this node, with its reason. Each iteration of the HA loop produces exactly one.
+/// </summary>
 public abstract record Decision
 {
     private Decision(Reason reason) => Reason = reason;
 
     public Reason Reason { get; }
 
-    /// <summary>Nothing but upkeep until something changes or the next tick is due.</summary>
-    /// <param name="Until">Look again then, even if nothing changed; null: at the next tick.</param>
-    public sealed record Wait(Reason Why, Instant? Until = null) : Decision(Why);
+    /// <summary>Do only housekeeping until something changes.</summary>
+    /// <param name="Until">When to evaluate the rules again at the latest; null means after <c>loop_wait</c>.</param>
+    public sealed record Wait(Reason Reason, Instant? Until = null) : Decision(Reason);
 
-    /// <summary>Prolong the lease on the leader key and confirm it.</summary>
-    /// <param name="MayCreate">If the key is gone, create it: only where no confirmed lease was lost.</param>
-    public sealed record RenewLease(bool MayCreate, Reason Why) : Decision(Why);
+    /// <summary>Renew the lease and confirm that this node holds the leader lock.</summary>
+    /// <param name="MayCreate">
+    /// Whether to create a missing leader key. This is never allowed after the loss of a confirmed lease.
+    /// </param>
+    public sealed record RenewLease(bool MayCreate, Reason Reason) : Decision(Reason);
 
-    public sealed record RaceForLease(Reason Why) : Decision(Why)
+    /// <summary>Create the leader key if it does not exist.</summary>
+    public sealed record RaceForLease(Reason Reason) : Decision(Reason)
     {
         /// <summary>On what grounds this node acquires the lock.</summary>
         public Leadership.LockOrigin Origin { get; init; }
     }
 
     /// <summary>After a rollback of the DCS: overwrite the leader key if it still has this version.</summary>
-    public sealed record ReclaimLease(Cluster.DcsVersion Over, Reason Why) : Decision(Why);
+    public sealed record ReclaimLease(Cluster.DcsVersion Over, Reason Reason) : Decision(Reason);
 
-    /// <summary>The node that has created the cluster puts the first leader key.</summary>
-    public sealed record TakeLease(Reason Why) : Decision(Why);
+    /// <summary>Create the first leader key of a cluster that this node has bootstrapped.</summary>
+    public sealed record TakeLease(Reason Reason) : Decision(Reason);
 
-    /// <summary>Give the leader key away.</summary>
-    /// <param name="FinalPosition">Written as <c>optime</c> first, when known.</param>
-    /// <param name="HoldBack">For how long not to take it again.</param>
-    public sealed record ReleaseLease(Lsn FinalPosition, TimeSpan HoldBack, Reason Why) : Decision(Why);
+    /// <summary>Release the leader lock.</summary>
+    /// <param name="FinalPosition">The LSN to write as <c>optime</c> before the release, if known.</param>
+    /// <param name="HoldBack">How long this node then abstains from the election.</param>
+    public sealed record ReleaseLease(Lsn FinalPosition, TimeSpan HoldBack, Reason Reason) : Decision(Reason);
 
-    public sealed record AskPeers(ImmutableArray<Election.PeerAddress> Peers, TimeSpan Timeout, Reason Why)
-        : Decision(Why);
+    /// <summary>Query the role and WAL position of other members through their REST API.</summary>
+    public sealed record AskPeers(ImmutableArray<Election.PeerAddress> Peers, TimeSpan Timeout, Reason Reason)
+        : Decision(Reason);
 
-    /// <summary>Ask every member whether this primary may go on while the store is silent.</summary>
-    public sealed record AskConsent(ImmutableArray<Election.PeerAddress> Members, TimeSpan Timeout, Reason Why)
-        : Decision(Why);
+    /// <summary>
+    /// Ask every member to acknowledge this primary while the DCS is unavailable (<c>failsafe_mode</c>).
+    /// </summary>
+    public sealed record AskConsent(ImmutableArray<Election.PeerAddress> Members, TimeSpan Timeout, Reason Reason)
+        : Decision(Reason);
 
-    /// <summary>Stop accepting writes by <paramref name="Deadline"/>, whatever it costs (S1, S2).</summary>
-    public sealed record Fence(Instant Deadline, Reason Why) : Decision(Why);
+    /// <summary>
+    /// Make sure that PostgreSQL accepts no writes after <see cref="Decision.Fence.Deadline"/>, killing it if
+    /// necessary.
+    /// </summary>
+    public sealed record Fence(Instant Deadline, Reason Reason) : Decision(Reason);
 
-    /// <summary>Tell the store which number the next timeline will have, before PostgreSQL is promoted.</summary>
-    public sealed record ReserveTimeline(Timeline Next, Reason Why) : Decision(Why);
+    /// <summary>Record the ID of the next timeline in the DCS before the promotion.</summary>
+    public sealed record ReserveTimeline(Timeline Next, Reason Reason) : Decision(Reason);
 
-    public sealed record StartJob(JobSpec Job, Reason Why) : Decision(Why)
+    /// <summary>Start a long-running job on the local server.</summary>
+    public sealed record StartJob(JobSpec Job, Reason Reason) : Decision(Reason)
     {
-        /// <summary>The operation whose first step this is; null: it begins none.</summary>
+        /// <summary>The operation that starts with this job, or null if there is none.</summary>
         public Operation? Begins { get; init; }
     }
 
-    public sealed record CancelJob(long JobId, Reason Why) : Decision(Why);
+    /// <summary>Cancel the running job.</summary>
+    public sealed record CancelJob(long JobId, Reason Reason) : Decision(Reason);
 
-    public sealed record AnswerPermit(long JobId, bool Granted, Reason Why) : Decision(Why);
+    /// <summary>Allow or forbid the running job to change the data directory.</summary>
+    public sealed record AnswerPermit(long JobId, bool Granted, Reason Reason) : Decision(Reason);
 
-    /// <summary>Win the right to found the cluster.</summary>
-    public sealed record CreateInitialize(Reason Why) : Decision(Why);
+    /// <summary>Try to create the <c>initialize</c> key, whose owner may bootstrap the cluster.</summary>
+    public sealed record CreateInitialize(Reason Reason) : Decision(Reason);
 
-    /// <param name="KeyExists">Overwrite what was seen; else create only.</param>
-    public sealed record WriteInitialize(string SystemIdentifier, bool KeyExists, Reason Why) : Decision(Why);
+    /// <summary>Write the system identifier to the <c>initialize</c> key.</summary>
+    /// <param name="KeyExists">
+    /// True to overwrite the existing key; false to create the key only if it is missing.
+    /// </param>
+    public sealed record WriteInitialize(string SystemIdentifier, bool KeyExists, Reason Reason) : Decision(Reason);
 
-    /// <summary>The bootstrap has failed: another node may now create the cluster.</summary>
-    public sealed record DeleteInitialize(Reason Why) : Decision(Why);
+    /// <summary>Delete the <c>initialize</c> key of a failed bootstrap, so that another node can try.</summary>
+    public sealed record DeleteInitialize(Reason Reason) : Decision(Reason);
 
-    /// <summary>Write the dynamic configuration known here, if the store still has none.</summary>
-    /// <param name="Version">Of the key that holds none.</param>
-    public sealed record WriteConfig(Cluster.DcsVersion Version, Reason Why) : Decision(Why);
+    /// <summary>Write the dynamic configuration that this node knows to <c>/config</c>.</summary>
+    /// <param name="Version">The expected version of the key. The write fails if the key has changed.</param>
+    public sealed record WriteConfig(Cluster.DcsVersion Version, Reason Reason) : Decision(Reason);
 
-    /// <summary>Clear the failover request.</summary>
-    public sealed record ClearFailover(Cluster.DcsVersion Version, Reason Why) : Decision(Why);
+    /// <summary>Clear the switchover or failover request in <c>/failover</c>.</summary>
+    public sealed record ClearFailover(Cluster.DcsVersion Version, Reason Reason) : Decision(Reason);
 
-    /// <summary>The time of a scheduled switchover has come: leave the request without it.</summary>
-    public sealed record BeginScheduledSwitchover(Reason Why) : Decision(Why);
+    /// <summary>
+    /// Remove the schedule from a switchover request that is due, which makes it an immediate request.
+    /// </summary>
+    public sealed record BeginScheduledSwitchover(Reason Reason) : Decision(Reason);
 
     /// <summary>Write a candidate into a switchover request that names none.</summary>
-    public sealed record NameCandidate(NodeName Candidate, Reason Why) : Decision(Why);
+    public sealed record NameCandidate(NodeName Candidate, Reason Reason) : Decision(Reason);
 
-    /// <summary>The time of the scheduled restart has come: carry it out, or forget it.</summary>
-    public sealed record EndSchedule(bool Restart, Reason Why) : Decision(Why);
+    /// <summary>
+    /// Remove the scheduled restart, and start it if <see cref="Decision.EndSchedule.Restart"/> is true.
+    /// </summary>
+    public sealed record EndSchedule(bool Restart, Reason Reason) : Decision(Reason);
 
-    /// <summary>Answer an operator: do what was asked.</summary>
-    public sealed record Admit(long RequestId, Reason Why) : Decision(Why);
+    /// <summary>Carry out a request from the REST API.</summary>
+    public sealed record Admit(long RequestId, Reason Reason) : Decision(Reason);
 
-    public sealed record Refuse(long RequestId, int Code, string Text, Reason Why) : Decision(Why);
+    /// <summary>Reject a request from the REST API with an HTTP status and a response text.</summary>
+    public sealed record Refuse(long RequestId, int Code, string Text, Reason Reason) : Decision(Reason);
 
-    /// <summary>End the process.</summary>
-    /// <param name="StopFirst">Run the ending sequence first: PostgreSQL is stopped. Else it is left as it is.</param>
-    public sealed record Exit(int Code, bool StopFirst, Reason Why) : Decision(Why);
+    /// <summary>Exit the agent process.</summary>
+    /// <param name="Code">The exit code.</param>
+    /// <param name="StopFirst">True to run the shutdown sequence first; false to leave PostgreSQL as it is.</param>
+    public sealed record Exit(int Code, bool StopFirst, Reason Reason) : Decision(Reason);
 }
 
-/// <summary>A decision with the id of the row that made it.</summary>
+/// <summary>A decision with the id of the rule that made it.</summary>
 public readonly record struct Ruled(string RuleId, Decision Decision);

@@ -6,211 +6,309 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// Evidence that the local server must not become writable. Elections and the write gate apply the same checks, so a
-/// node does not acquire a lock that it would have to release.
+/// Checks for evidence that the local server must not become primary. The election and the write gate use the same
+/// checks, so that a node does not acquire a lock that it would have to release.
 /// </summary>
-/// <remarks>Each check returns null if it has no objection. docs/adr/0027-write-gate.md.</remarks>
+/// <remarks>
+/// Each <c>Check</c> method returns the reason for its objection, or null if it has none. See
+/// docs/adr/0027-write-gate.md.
+/// </remarks>
 internal static class Eligibility
 {
-    /// <summary>How long the WAL position must stand still before a connected primary is presumed dead.</summary>
+    /// <summary>
+    /// The longest time that the WAL position must stay unchanged before a connected primary is presumed dead.
+    /// </summary>
     private static readonly TimeSpan LongestQuietTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>An operator has named this node in a manual failover.</summary>
-    public static bool IsForced(NodeView v) => v.RequestNamesMe() && v.Request() is { IsSwitchover: false };
+    /// <summary>Returns whether an operator has named this node in a manual failover.</summary>
+    public static bool IsForced(NodeView view) => view.RequestNamesMe() && view.Request() is { IsSwitchover: false };
 
-    /// <summary>This node, or a member that says so in its record, has noticed a rollback of the DCS.</summary>
-    public static bool IsDcsInDoubt(NodeView v) =>
-        v.State.Store.Rollback is not null
-        || (v.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != v.Self) ?? false);
+    /// <summary>Returns whether this node has detected a rollback of the DCS, or another member reports one.</summary>
+    public static bool IsDcsInDoubt(NodeView view) =>
+        view.State.Store.Rollback is not null
+        || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
 
-    /// <summary>Checks that the data has not gone back, and that the DCS has not forgotten a later leader.</summary>
-    public static Reason? CheckData(NodeView v)
+    /// <summary>
+    /// Checks whether this node may try to acquire the lock now. These checks also apply to a requested candidate.
+    /// </summary>
+    public static Reason? CheckCandidacy(NodeView view)
     {
-        if (v.Settings.Standby is not null)
+        if ((WhyNotLead.Barred(view) ?? FailsafeView.WhyBound(view)) is { } reason)
+        {
+            return reason;
+        }
+
+        if (!view.Position().IsKnown)
+        {
+            return ReasonId.PositionUnknown;
+        }
+
+        if (view.RequestNamesMe() && view.Request() is { IsSwitchover: true } && SyncElection.MayLackCommits(view))
+        {
+            return ReasonId.NotSynchronous;
+        }
+
+        var leadership = view.State.Leadership;
+        if (view.At < leadership.HoldBackUntil && !view.RequestNamesMe())
+        {
+            return new Reason(ReasonId.HeldBack, new Facts { At = leadership.HoldBackUntil });
+        }
+
+        // Back off after a failed attempt to acquire the lock.
+        return view.RenewalDue() ? null : new Reason(ReasonId.HeldBack, new Facts { At = leadership.RenewAt });
+    }
+
+    /// <summary>
+    /// Checks the conditions for an automatic failover: synchronous mode, <c>maximum_lag_on_failover</c> and
+    /// <c>check_timeline</c>.
+    /// </summary>
+    /// <param name="view">A view in which the DCS is available.</param>
+    public static Reason? CheckAutomaticFailover(NodeView view)
+    {
+        if (SyncElection.MayLackCommits(view))
+        {
+            return ReasonId.NotSynchronous;
+        }
+
+        // In a standby cluster the lag is not checked, because the last leader's WAL may have been rewound since.
+        var cluster = view.Cluster!;
+        var optime = view.Settings.Standby is null ? cluster.Status.Optime : Lsn.Unknown;
+        if (optime.IsKnown && optime.AheadOf(view.Position()) > view.Settings.MaximumLagOnFailover)
+        {
+            var facts = new Facts
+            {
+                Mine = view.Position(),
+                Theirs = optime,
+                Bound = view.Settings.MaximumLagOnFailover,
+            };
+            return new Reason(ReasonId.LagTooLarge, facts);
+        }
+
+        if (view.Settings.CheckTimeline && (!view.Timeline().IsKnown || view.Timeline() < cluster.ClusterTimeline))
+        {
+            var facts = new Facts { MyTimeline = view.Timeline(), TheirTimeline = cluster.ClusterTimeline };
+            return new Reason(ReasonId.TimelineBehind, facts);
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Checks that the data has not been restored to an older state, and that the DCS has not lost track of a later
+    /// leader.
+    /// </summary>
+    public static Reason? CheckData(NodeView view)
+    {
+        if (view.Settings.Standby is not null)
         {
             return null;
         }
 
-        if ((CheckPosition(v) ?? CheckOwnTimeline(v)) is { } behind)
+        if ((CheckPosition(view) ?? CheckOwnTimeline(view)) is { } behind)
         {
             return behind;
         }
 
-        if (v.State.Data.Record.IsUnverified)
+        if (view.State.Data.Record.IsUnverified)
         {
             return ReasonId.DataUnverified;
         }
 
-        // If the DCS knows the timeline, /history, /sync and maximum_lag_on_failover decide who may follow its leader.
-        var newest = NewestTimeline(v);
-        return v.Timeline().IsKnown && newest > v.Cluster?.HighestTimeline ? CheckTimeline(v.Timeline(), newest) : null;
+        // If the DCS knows the newest timeline, then /history, /sync and maximum_lag_on_failover decide instead.
+        var newest = NewestTimeline(view);
+        return view.Timeline().IsKnown && newest > view.Cluster?.HighestTimeline
+            ? CheckTimeline(view.Timeline(), newest)
+            : null;
     }
 
-    /// <summary>The other members must neither wait for this node nor count its position as a vote.</summary>
-    public static bool MustWithholdPosition(NodeView v) =>
-        !IsForced(v) && CheckData(v) is { } why && (why.Id == ReasonId.DataUnverified || !v.LeaderIsAnother());
+    /// <summary>
+    /// Returns whether this node must omit its position from REST responses, so that the other members neither wait for
+    /// it nor count it toward a quorum.
+    /// </summary>
+    public static bool MustWithholdPosition(NodeView view) =>
+        !IsForced(view) && CheckData(view) is { } why && (why.Id == ReasonId.DataUnverified || !view.LeaderIsAnother());
 
     /// <summary>Checks that the local WAL reaches the highest position that this node is known to have had.</summary>
-    public static Reason? CheckPosition(NodeView v) =>
-        v.State.Data is { BehindAt: { } end, Record.Reached: var reached }
-            ? new(
-                ReasonId.DataBehind,
-                new()
-                {
-                    Mine = end.Lsn,
-                    MyTimeline = end.Timeline,
-                    Theirs = reached.Lsn,
-                    TheirTimeline = reached.Timeline,
-                }
-            )
-            : null;
-
-    public static Reason? CheckTimeline(Timeline own, Timeline newest) =>
-        newest > own ? new(ReasonId.NewerTimelineKnown, new() { MyTimeline = own, TheirTimeline = newest }) : null;
-
-    /// <summary>The timeline of the last leader, by this node's record and by the members that have answered.</summary>
-    public static Timeline NewestTimeline(NodeView v)
+    public static Reason? CheckPosition(NodeView view)
     {
-        var byRecord = (v.Cluster?.Members ?? []).Select(member => member.ClusterTimeline);
-        var byAnswer = Answers(v).Where(peer => !IsDiverged(peer.Answer)).Select(peer => LedOn(v, peer.Answer));
-        return Timeline.Max([v.State.Data.Record.ClusterTimeline, .. byRecord, .. byAnswer]);
-    }
-
-    /// <summary>Checks that no other member is a primary, by its answer or else by its record in the DCS.</summary>
-    public static Reason? CheckOtherPrimaries(NodeView v)
-    {
-        var answers = FreshAnswers(v).ToDictionary(peer => peer.Name, peer => peer.Answer);
-        var byAnswer = answers.Where(peer => !peer.Value.InRecovery).Select(peer => peer.Key);
-        var byRecord = (v.Cluster?.Members ?? [])
-            .Where(member => MayAcceptWrites(v, member) && !answers.ContainsKey(member.Name))
-            .Select(member => member.Name);
-        var primary = byAnswer
-            .Concat(byRecord)
-            .Where(name => name != v.Self)
-            .OrderBy(name => name.Value, StringComparer.Ordinal);
-        return primary.FirstOrDefault() is { IsNobody: false } other
-            ? new(ReasonId.AnotherIsPrimary, new() { Node = other })
-            : null;
-    }
-
-    /// <summary>Checks that the previous primary is not still running without an agent to fence it.</summary>
-    public static Reason? CheckIncomingWal(NodeView v)
-    {
-        if (v.Settings.Standby is not null || HasSteppedDown(v))
+        if (view.State.Data is not { BehindAt: { } end, Record.Reached: var reached })
         {
             return null;
         }
 
-        return IsReceivingWal(v) || IsConnectedToPrimaryWithoutAgent(v) ? ReasonId.WalStillArrives : null;
+        var facts = new Facts
+        {
+            Mine = end.Lsn,
+            MyTimeline = end.Timeline,
+            Theirs = reached.Lsn,
+            TheirTimeline = reached.Timeline,
+        };
+        return new Reason(ReasonId.DataBehind, facts);
     }
 
-    /// <summary>The answers of the last poll, if it is recent.</summary>
-    public static IEnumerable<(NodeName Name, PeerAnswer.Answered Answer)> FreshAnswers(NodeView v) =>
-        Answers(v).Where(peer => Candidates.IsFresh(v, peer.Name, since: default));
+    public static Reason? CheckTimeline(Timeline own, Timeline newest) =>
+        newest > own
+            ? new Reason(ReasonId.NewerTimelineKnown, new Facts { MyTimeline = own, TheirTimeline = newest })
+            : null;
+
+    /// <summary>
+    /// Returns the timeline of the most recent leader according to this node's record, the member keys, and the polled
+    /// members.
+    /// </summary>
+    public static Timeline NewestTimeline(NodeView view)
+    {
+        var byRecord = (view.Cluster?.Members ?? []).Select(member => member.ClusterTimeline);
+        var byAnswer = Answers(view).Where(peer => !IsDiverged(peer.Answer)).Select(peer => LedOn(view, peer.Answer));
+        return Timeline.Max([view.State.Data.Record.ClusterTimeline, .. byRecord, .. byAnswer]);
+    }
+
+    /// <summary>
+    /// Checks that no other member is a primary. A member's poll response takes precedence over its member key.
+    /// </summary>
+    public static Reason? CheckOtherPrimaries(NodeView view)
+    {
+        var answers = FreshAnswers(view).ToDictionary(peer => peer.Name, peer => peer.Answer);
+        var byAnswer = answers.Where(peer => !peer.Value.InRecovery).Select(peer => peer.Key);
+        var byRecord = (view.Cluster?.Members ?? [])
+            .Where(member => MayAcceptWrites(view, member) && !answers.ContainsKey(member.Name))
+            .Select(member => member.Name);
+        var primary = byAnswer
+            .Concat(byRecord)
+            .Where(name => name != view.Self)
+            .OrderBy(name => name.Value, StringComparer.Ordinal);
+        return primary.FirstOrDefault() is { IsNobody: false } other
+            ? new Reason(ReasonId.AnotherIsPrimary, new Facts { Node = other })
+            : null;
+    }
+
+    /// <summary>Checks that the previous primary is not still running without an agent to fence it.</summary>
+    public static Reason? CheckIncomingWal(NodeView view)
+    {
+        if (view.Settings.Standby is not null || HasSteppedDown(view))
+        {
+            return null;
+        }
+
+        return IsReceivingWal(view) || IsConnectedToPrimaryWithoutAgent(view) ? ReasonId.WalStillArrives : null;
+    }
+
+    /// <summary>Returns the responses of the last poll that are still recent.</summary>
+    public static IEnumerable<(NodeName Name, PeerAnswer.Answered Answer)> FreshAnswers(NodeView view) =>
+        Answers(view).Where(peer => Candidates.IsFresh(view, peer.Name, since: default));
 
     public static bool IsDiverged(PeerAnswer.Answered answer) => answer.State == Wire.StateText(PostgresState.Diverged);
 
-    private static IEnumerable<(NodeName Name, PeerAnswer.Answered Answer)> Answers(NodeView v) =>
-        from reading in v.State.Peers.Answers.Values
+    private static IEnumerable<(NodeName Name, PeerAnswer.Answered Answer)> Answers(NodeView view) =>
+        from reading in view.State.Peers.Answers.Values
         where reading.Answer is PeerAnswer.Answered
         orderby reading.Name.Value
         select (reading.Name, (PeerAnswer.Answered)reading.Answer);
 
     /// <summary>
-    /// Patroni reports only its own timeline, which may come from a promotion by hand. That counts only where the
-    /// DCS or the lock is in doubt.
+    /// Returns the cluster's timeline according to a member. Patroni reports only its own timeline, which may come from
+    /// a manual promotion, so that value is used only if the DCS or the lock is in doubt.
     /// </summary>
-    private static Timeline LedOn(NodeView v, PeerAnswer.Answered answer)
+    private static Timeline LedOn(NodeView view, PeerAnswer.Answered answer)
     {
         if (answer.ClusterTimeline is { IsKnown: true } known)
         {
             return known;
         }
 
-        var isInherited = v.HasKey() && v.State.Leadership.Origin == LockOrigin.Inherited;
-        return (isInherited || IsDcsInDoubt(v)) && !answer.Tags.NoFailover ? answer.Timeline : Timeline.Unknown;
+        var isInherited = view.HasKey() && view.State.Leadership.Origin == LockOrigin.Inherited;
+        return (isInherited || IsDcsInDoubt(view)) && !answer.Tags.NoFailover ? answer.Timeline : Timeline.Unknown;
     }
 
-    /// <summary>The last leader is in recovery, or it released the lock and its server does not run.</summary>
-    /// <remarks>A leader key that was deleted by hand looks like a release too.</remarks>
-    private static bool HasSteppedDown(NodeView v)
+    /// <summary>
+    /// Returns whether the last leader is this node, is in recovery, or has released the lock and stopped its server.
+    /// </summary>
+    /// <remarks>A leader key that was deleted by hand also looks like a release.</remarks>
+    private static bool HasSteppedDown(NodeView view)
     {
-        if (v.State.Store.Loss is not { } loss)
+        if (view.State.Store.Loss is not { } loss)
         {
             return false;
         }
 
-        var answer = Candidates.Of(v, loss.Leader)?.Answer;
+        var answer = Candidates.Of(view, loss.Leader)?.Answer;
         var isDown =
-            v.Cluster?.Find(loss.Leader) is { IsRunning: false, IsUnreadable: false }
+            view.Cluster?.Find(loss.Leader) is { IsRunning: false, IsUnreadable: false }
             || answer is PeerAnswer.Unreachable { Why: PeerSilence.NoPosition };
-        return loss.Leader == v.Self
+        return loss.Leader == view.Self
             || answer is PeerAnswer.Answered { InRecovery: true }
             || (loss.ByExpiry == false && isDown);
     }
 
     /// <summary>
-    /// In a switchover the primary stops before the lock is released. One that was running when it lost the lock is
-    /// only now being fenced.
+    /// A <c>stopping</c> primary is harmless in a switchover, because it stops before the lock is released. If it was
+    /// running when it lost the lock, it is still being fenced and may accept writes.
     /// </summary>
-    private static bool MayAcceptWrites(NodeView v, Member member)
+    private static bool MayAcceptWrites(NodeView view, Member member)
     {
-        var wasRunning = v.State.Store.LastLed?.Find(member.Name) is { IsRunning: true };
-        var isBeingFenced = wasRunning && v.At < v.State.Store.Loss?.At + v.Settings.RetryTimeout;
-        return member.IsPrimaryByRole
-            && (member.State is "running" or "restarting" || (member.State == "stopping" && isBeingFenced));
+        var wasRunning = view.State.Store.LastLed?.Find(member.Name) is { IsRunning: true };
+        var isBeingFenced = wasRunning && view.At < view.State.Store.Loss?.At + view.Settings.RetryTimeout;
+        var isUp = member.State is "running" or "restarting" || (member.State == "stopping" && isBeingFenced);
+        return member.IsPrimaryByRole && isUp;
     }
 
-    /// <summary>No member has more of a timeline than the server that wrote it, unless that one lost WAL.</summary>
-    private static Reason? CheckOwnTimeline(NodeView v)
+    /// <summary>
+    /// If another member has more WAL on a timeline that this server wrote, then this server has lost WAL.
+    /// </summary>
+    private static Reason? CheckOwnTimeline(NodeView view)
     {
-        if (v.Sql() is not { InRecovery: true, Position.IsKnown: true } sql || sql.Timeline != v.State.Lineage.WroteOn)
+        if (
+            view.Sql() is not { InRecovery: true, Position.IsKnown: true } sql
+            || sql.Timeline != view.State.Lineage.WroteOn
+        )
         {
             return null;
         }
 
-        var ahead = v.Cluster?.Members.FirstOrDefault(member =>
+        var ahead = view.Cluster?.Members.FirstOrDefault(member =>
             member is { IsRunning: true, Position.IsRecordEnd: true }
-            && member.Name != v.Self
+            && member.Name != view.Self
             && member.Timeline == sql.Timeline
             && member.Position > sql.Position
         );
-        return ahead is { Name: var name, Position: var theirs }
-            ? new(
+        return ahead is null
+            ? null
+            : new Reason(
                 ReasonId.AnotherHasMoreWal,
-                new()
+                new Facts
                 {
-                    Node = name,
+                    Node = ahead.Name,
                     Mine = sql.Position,
-                    Theirs = theirs,
+                    Theirs = ahead.Position,
                 }
-            )
-            : null;
+            );
     }
 
-    private static bool IsReceivingWal(NodeView v)
+    private static bool IsReceivingWal(NodeView view)
     {
-        var quietTime = TimeSpan.FromTicks(Math.Min(LongestQuietTime.Ticks, v.Settings.Ttl.Ticks / 4));
-        return v.Sql() is { ReplicationState: "streaming" } sql
-            && v.State.Standstill is { } standstill
+        var quietTime = TimeSpan.FromTicks(Math.Min(LongestQuietTime.Ticks, view.Settings.Ttl.Ticks / 4));
+        return view.Sql() is { ReplicationState: "streaming" } sql
+            && view.State.Standstill is { } standstill
             && sql.AskedAt < standstill.Since + quietTime;
     }
 
-    /// <summary>
-    /// The host of the last primary is up, because it refuses connections to the agent, and a replica still streams
-    /// from it. The host would have closed that connection if PostgreSQL had exited.
-    /// </summary>
-    private static bool IsConnectedToPrimaryWithoutAgent(NodeView v)
+    /// <summary>Returns whether the agent of the last primary is down while its PostgreSQL still runs.</summary>
+    /// <remarks>
+    /// A refused connection to the agent shows that the host is up. That host would have closed the replication
+    /// connections if PostgreSQL had exited.
+    /// </remarks>
+    private static bool IsConnectedToPrimaryWithoutAgent(NodeView view)
     {
         if (
-            v.State.Store is not { Loss.Leader: var leader, LastLed.LeaderMember.IsPrimaryByRole: true }
-            || Candidates.Of(v, leader)?.Answer is not PeerAnswer.Unreachable { Why: PeerSilence.Refused }
+            view.State.Store is not { Loss.Leader: var leader, LastLed.LeaderMember.IsPrimaryByRole: true }
+            || Candidates.Of(view, leader)?.Answer is not PeerAnswer.Unreachable { Why: PeerSilence.Refused }
         )
         {
             return false;
         }
 
-        return (v.Sql() is { ReplicationState: "streaming" } && v.State.Server.Applied?.Follow?.Name == leader)
-            || FreshAnswers(v).Any(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNobody: true });
+        var isLocalStreaming =
+            view.Sql() is { ReplicationState: "streaming" } && view.State.Server.Applied?.Follow?.Name == leader;
+        return isLocalStreaming
+            || FreshAnswers(view).Any(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNobody: true });
     }
 }

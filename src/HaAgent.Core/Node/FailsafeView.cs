@@ -5,69 +5,97 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary><c>failsafe_mode</c> as this node sees it: may a leader without the store go on, and may this node lead beside one?</summary>
+/// <summary>
+/// The timing and the restrictions of <c>failsafe_mode</c>, in which a primary keeps running without the DCS as long as
+/// all members promise not to become leader.
+/// </summary>
+/// <remarks>See docs/adr/0022-failsafe-mode.md.</remarks>
 internal static class FailsafeView
 {
-    /// <summary>Longest wait for the members' answers.</summary>
+    /// <summary>The longest time to wait for the members' acknowledgements.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(2);
 
-    /// <summary>What this node has promised, as long as it holds.</summary>
-    public static Promise? Promised(this NodeView v) =>
-        v.State.Failsafe.Promise is { } promise && v.At < promise.Until ? promise : null;
-
-    /// <summary>What the store says of positions is old, for this node or for the leader. The members tell each other.</summary>
-    public static bool GoesByMembers(NodeView v) => v.StoreIsSilent() || (v.Unlocked() && v.Promised() is not null);
-
-    /// <summary>Why this node must not take the leader key, or keep it, beside a leader that may rely on the members' word; null: nothing of the kind.</summary>
-    public static Reason? WhyBound(NodeView v) =>
-        v.Promised() is { } promise ? new(ReasonId.HasPromised, new() { Node = promise.To, At = promise.Until })
-        : v.State.Failsafe.IsUnlisted ? ReasonId.NotInFailsafe
-        : null;
+    /// <summary>Returns this node's failsafe promise, or null if it has none that is still valid.</summary>
+    public static Promise? Promised(this NodeView view) =>
+        view.State.Failsafe.Promise is { } promise && view.At < promise.Until ? promise : null;
 
     /// <summary>
-    /// When the members are to be asked next. Under a lease, when half of the time is over that renewals have until the fence. A short silence of the
-    /// store binds nobody then, and there is time for a second try. Null: there is nothing to ask them for.
+    /// Returns whether positions come from failsafe requests, because this node or the leader cannot reach the DCS and
+    /// the values there are stale.
     /// </summary>
-    public static Instant? AskAt(NodeView v)
+    public static bool GoesByMembers(NodeView view) =>
+        view.StoreIsSilent() || (view.Unlocked() && view.Promised() is not null);
+
+    /// <summary>Checks whether another leader may be running in failsafe mode.</summary>
+    /// <returns>The reason why this node must not acquire or keep the lock, or null.</returns>
+    public static Reason? WhyBound(NodeView view)
+    {
+        if (view.Promised() is { } promise)
+        {
+            return new Reason(ReasonId.HasPromised, new Facts { Node = promise.To, At = promise.Until });
+        }
+
+        return view.State.Failsafe.IsUnlisted ? ReasonId.NotInFailsafe : null;
+    }
+
+    /// <summary>Returns when to send the next failsafe request, or null if none is needed.</summary>
+    /// <remarks>
+    /// With a lease, the request is sent halfway between the first missed renewal and the fencing deadline. A short DCS
+    /// outage then does not bind the members by a promise, and there is still time for a retry.
+    /// </remarks>
+    public static Instant? AskAt(NodeView view)
     {
         if (
-            !v.Settings.Failsafe
-            || v.Paused()
-            || v.Guard.Fired
-            || v.State.Server.IsBeingFenced
-            || !v.MayBeWritable()
-            || v.LeaderIsAnother()
-            || v.State.Operation is not null // a server that is being handed over needs its lease, not this
-            || v.State.Failsafe is not { AskingSince: null, Listed: { } listed }
-            || !listed.ContainsKey(v.Self.Value)
+            !NeedsFailsafe(view)
+            || view.State.Failsafe is not { AskingSince: null, Listed: { } listed }
+            || !listed.ContainsKey(view.Self.Value)
         )
         {
             return null;
         }
 
-        return v.State.Leadership.Authority switch
+        return view.State.Leadership.Authority switch
         {
             NodeAuthority.Lease { Times: var times } => Instant.Max(
-                v.State.Failsafe.AskAgainAt,
+                view.State.Failsafe.AskAgainAt,
                 Renewed(times) + ((times.FenceAt - Renewed(times)) / 2)
             ),
-            NodeAuthority.Consent { Times: var times } => Instant.Max(v.State.Failsafe.AskAgainAt, Renewed(times)),
+            NodeAuthority.Consent { Times: var times } => Instant.Max(view.State.Failsafe.AskAgainAt, Renewed(times)),
             _ => null,
         };
 
         Instant Renewed(LeaseTimes times) =>
-            times.SentAt + times.RenewEvery(v.Settings.LoopWait, v.Settings.RetryTimeout);
+            times.SentAt + times.RenewEvery(view.Settings.LoopWait, view.Settings.RetryTimeout);
     }
 
-    /// <summary>Everybody whom the store lists but this node: who is not listed there does not lead.</summary>
-    public static ImmutableArray<PeerAddress> Others(NodeView v) =>
+    /// <summary>
+    /// Returns the other members in <c>/failsafe</c>. A member that is not listed there does not become leader.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> Others(NodeView view) =>
         [
-            .. from member in v.State.Failsafe.Listed ?? ImmutableSortedDictionary<string, string>.Empty
-            where member.Key != v.Self.Value
-            select new PeerAddress(new(member.Key), member.Value),
+            .. from member in view.State.Failsafe.Listed ?? ImmutableSortedDictionary<string, string>.Empty
+            where member.Key != view.Self.Value
+            select new PeerAddress(new NodeName(member.Key), member.Value),
         ];
 
-    /// <summary>One round costs at most a quarter of the time that is left.</summary>
-    public static TimeSpan Timeout(NodeView v) =>
-        (v.Authority.Until - v.At) / 4 is var quarter && quarter < Longest ? quarter : Longest;
+    /// <summary>
+    /// Returns the timeout of a failsafe request, which is at most a quarter of the remaining write authority.
+    /// </summary>
+    public static TimeSpan Timeout(NodeView view)
+    {
+        var quarter = (view.Authority.Until - view.At) / 4;
+        return quarter < Longest ? quarter : Longest;
+    }
+
+    private static bool NeedsFailsafe(NodeView view)
+    {
+        // An operation such as a switchover needs the lease itself; failsafe mode cannot replace it.
+        if (!view.Settings.Failsafe || view.Paused() || view.State.Operation is not null)
+        {
+            return false;
+        }
+
+        var isBeingStopped = view.Guard.Fired || view.State.Server.IsBeingFenced;
+        return view.MayBeWritable() && !isBeingStopped && !view.LeaderIsAnother();
+    }
 }

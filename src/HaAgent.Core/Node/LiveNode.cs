@@ -4,36 +4,40 @@ using HaAgent.Core.Pump;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What the loop's parts share. Touched on the pump only.</summary>
+/// <summary>
+/// The mutable state that the parts of the HA loop share. It must be accessed only on the loop thread.
+/// </summary>
 internal sealed class LiveNode(NodeIdentity identity, WakeUp wake)
 {
     public NodeIdentity Identity { get; } = identity;
 
     public NodeState State { get; private set; } = new();
 
-    /// <summary>Set when the process is to end.</summary>
+    /// <summary>The exit code of the process. Setting it ends the HA loop.</summary>
     public int? ExitCode { get; set; }
 
-    /// <summary>An exit code that an ending sequence under way is to end with.</summary>
+    /// <summary>The exit code to use when the shutdown sequence in progress has finished.</summary>
     public int EndingCode { get; set; }
 
-    /// <summary>Tells of each event, and of what the node knows after it.</summary>
+    /// <summary>Raised after each event, with the resulting state.</summary>
     public event Action<NodeEvent, NodeState>? Happened;
 
-    /// <summary>Takes note of something that happens within a turn, which goes on to look at it.</summary>
+    /// <summary>
+    /// Applies an event from within the current iteration. The loop is already running and need not be woken.
+    /// </summary>
     public void Apply(NodeEvent happened)
     {
         State = State.After(happened);
         Happened?.Invoke(happened, State);
     }
 
-    /// <summary>Takes note of something that has come from outside a turn, and has the loop look at it.</summary>
+    /// <summary>Applies an event from outside an iteration, such as a completed request, and wakes the loop.</summary>
     public void Report(NodeEvent happened)
     {
         Apply(happened);
         wake.Set();
     }
 
-    /// <summary>Has the loop look at what nobody tells it of.</summary>
+    /// <summary>Wakes the loop without an event.</summary>
     public void Wake() => wake.Set();
 }

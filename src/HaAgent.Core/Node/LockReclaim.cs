@@ -2,47 +2,51 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>After a rollback of the DCS, the running leader puts its name back into the leader key.</summary>
-/// <remarks>docs/adr/0028-dcs-rollback.md.</remarks>
+/// <summary>Lets a running leader write its name back into the leader key after a rollback of the DCS.</summary>
+/// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
 internal static class LockReclaim
 {
-    /// <summary>Whether the leader key, whatever it holds, is a leftover that this node may overwrite.</summary>
-    public static bool IsAllowed(NodeView v)
+    /// <summary>
+    /// Returns whether this node may overwrite the leader key because its content was restored from an older state.
+    /// </summary>
+    public static bool IsAllowed(NodeView view)
     {
-        var isInTime = v.At < v.State.Leadership.ReclaimUntil && !v.Guard.Fired && !v.State.Server.IsBeingFenced;
-        return isInTime && v.Running() && v.Cluster is not null && !v.IsNamedOtherwise() && !HasSuccessor(v);
+        var isInTime =
+            view.At < view.State.Leadership.ReclaimUntil && !view.Guard.Fired && !view.State.Server.IsBeingFenced;
+        var isSameCluster = view.Cluster is not null && !view.IsNamedOtherwise();
+        return isInTime && view.Running() && isSameCluster && !HasSuccessor(view);
     }
 
     /// <summary>
-    /// After a rollback the DCS no longer knows the primary's lease, which may be valid for another <c>ttl</c>.
+    /// Waits for one <c>ttl</c> after a rollback. The DCS has lost the primary's lease, but the primary may rely on it
+    /// for that long.
     /// </summary>
-    /// <returns>A wait for that primary; null if there was no rollback, or if the time has passed.</returns>
-    public static Decision.Wait? AwaitPrimary(NodeView v)
+    /// <returns>Null if there was no rollback, or if the time has passed.</returns>
+    public static Decision.Wait? AwaitPrimary(NodeView view)
     {
-        if (v.State.Store.Rollback?.NoticedAt + v.Settings.Ttl is not { } until || v.At >= until)
+        if (view.State.Store.Rollback?.NoticedAt + view.Settings.Ttl is not { } until || view.At >= until)
         {
             return null;
         }
 
-        var reason = new Reason(ReasonId.AwaitsReclaim, new() { Span = until - v.At });
-        return new(reason, Instant.Min(until, v.At + Candidates.Fresh));
+        var reason = new Reason(ReasonId.AwaitsReclaim, new Facts { Span = until - view.At });
+        return new Decision.Wait(reason, Instant.Min(until, view.At + Candidates.Fresh));
     }
 
-    /// <summary>The holder of the key has been promoted since this server was.</summary>
-    private static bool HasSuccessor(NodeView v)
+    /// <summary>Returns whether the member in the leader key was promoted after this server.</summary>
+    private static bool HasSuccessor(NodeView view)
     {
         if (
-            !v.LeaderIsAnother()
-            || v.Settings.Standby is not null
-            || v.Cluster is not { LeaderMember: { } holder } cluster
+            !view.LeaderIsAnother()
+            || view.Settings.Standby is not null
+            || view.Cluster is not { LeaderMember: { } holder } cluster
         )
         {
             return false;
         }
 
-        var own = Timeline.Max(v.Timeline(), v.State.Lineage.WroteOn);
-        return cluster.HighestTimeline > own
-            || holder.Role == "promoted"
-            || (holder is { IsRunning: true, IsPrimaryByRole: true } && holder.Timeline >= own);
+        var own = Timeline.Max(view.Timeline(), view.State.Lineage.WroteOn);
+        var isHolderPrimary = holder is { IsRunning: true, IsPrimaryByRole: true } && holder.Timeline >= own;
+        return cluster.HighestTimeline > own || holder.Role == "promoted" || isHolderPrimary;
     }
 }

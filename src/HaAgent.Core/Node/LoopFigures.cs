@@ -3,45 +3,51 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What the loop has counted and measured since the agent started. Immutable, so any thread may read it.</summary>
+/// <summary>
+/// Statistics of the HA loop since the agent started. The record is immutable, so any thread may read it.
+/// </summary>
 public sealed record LoopFigures
 {
     public static readonly LoopFigures None = new();
 
-    /// <summary>How long it was awake each time: from the first look to the decision to wait.</summary>
+    /// <summary>The duration of each cycle, from waking up to the decision to wait.</summary>
     public DelayHistogram Cycles { get; init; } = DelayHistogram.Empty;
 
-    /// <summary>How often it decided for which reason: one for each turn.</summary>
+    /// <summary>The number of decisions for each reason.</summary>
     public ImmutableSortedDictionary<ReasonId, long> Decisions { get; init; } =
         ImmutableSortedDictionary<ReasonId, long>.Empty;
 
-    /// <summary>Unexpected exceptions that were logged and did not end the agent.</summary>
+    /// <summary>The number of unexpected exceptions that were logged without ending the agent.</summary>
     public long InternalErrors { get; init; }
 
-    /// <summary>The last change of leader that came off with this node's part in it: what it did, in order. Empty: there was none.</summary>
+    /// <summary>
+    /// The phases that this node performed in its last successful leader change, in order. Empty if there was none.
+    /// </summary>
     public ImmutableArray<PhaseOfHandOver> LastHandOver { get; init; } = [];
 }
 
+/// <summary>The duration of one phase of a leader change.</summary>
 public readonly record struct PhaseOfHandOver(HandOverPhase Phase, TimeSpan Took);
 
-/// <summary>The first three are the old leader's, the others the new one's.</summary>
+/// <summary>A phase of a leader change. The old leader performs the first three, and the new leader the rest.</summary>
+/// <remarks>The lowercase member names are published as metric labels.</remarks>
 public enum HandOverPhase
 {
-    /// <summary>From the decision until PostgreSQL is down cleanly.</summary>
+    /// <summary>From the decision to switch over until PostgreSQL has shut down cleanly.</summary>
     Stop,
 
-    /// <summary>Until a candidate is known to have everything.</summary>
+    /// <summary>Until a candidate has confirmed the final LSN.</summary>
     Confirm,
 
-    /// <summary>Until the leader key is given away.</summary>
+    /// <summary>Until the leader lock is released.</summary>
     Release,
 
-    /// <summary>From the sight of the key's end until this node asks for it.</summary>
+    /// <summary>From noticing that the lock is free until this node requests it.</summary>
     Elect,
 
-    /// <summary>Until it holds it.</summary>
+    /// <summary>Until this node holds the lock.</summary>
     Acquire,
 
-    /// <summary>Until PostgreSQL takes writes.</summary>
+    /// <summary>Until PostgreSQL accepts writes.</summary>
     Promote,
 }

@@ -5,28 +5,29 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>The agent has had its first look at what is here.</summary>
-/// <param name="Seen">Without regard to what it says of the state.</param>
-/// <param name="Deadline">Left by the last agent of this data directory; null: none.</param>
+/// <summary>The agent has inspected the local server for the first time since it started.</summary>
+/// <param name="Seen">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
+/// <param name="Deadline">The lease guard deadline that the previous agent process left behind, or null.</param>
 public sealed record Adopted(NodeView Seen, Instant? Deadline) : NodeEvent;
 
-/// <summary>The record that the previous agent saved was read.</summary>
+/// <summary>The node record that the previous agent process saved has been read.</summary>
 public sealed record RecordLoaded(Server.NodeRecord Record) : NodeEvent;
 
-/// <summary>All readings of a turn, before its decision.</summary>
-/// <param name="Seen">Without regard to what it says of the state.</param>
+/// <summary>The readings of an iteration have been taken, and the rules are about to be evaluated.</summary>
+/// <param name="Seen">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
 public sealed record Observed(NodeView Seen) : NodeEvent;
 
-/// <summary>The loop is awake.</summary>
-/// <param name="IsEndAsked">SIGTERM or SIGINT was received.</param>
-/// <param name="IsNameTaken">Another agent uses this node's name, and answers.</param>
+/// <summary>The HA loop has woken up.</summary>
+/// <param name="At">The current instant.</param>
+/// <param name="IsEndAsked">Whether SIGTERM or SIGINT has been received.</param>
+/// <param name="IsNameTaken">Whether another running agent uses this node's name.</param>
 public sealed record Woken(Instant At, bool IsEndAsked, bool IsNameTaken) : NodeEvent;
 
-/// <summary>The agent gives up: it ends when its server has been stopped.</summary>
+/// <summary>The agent has decided to exit, and will do so after stopping PostgreSQL.</summary>
 public sealed record EndBegun : NodeEvent;
 
-/// <summary>Work of several steps begins, in the place of any other.</summary>
+/// <summary>An operation has started. It replaces any operation in progress.</summary>
 public sealed record OperationBegan(Operation Operation) : NodeEvent;
 
-/// <summary>A restart was scheduled, or is not any more: null.</summary>
+/// <summary>A restart has been scheduled. A null plan removes the schedule.</summary>
 public sealed record RestartScheduled(ScheduledRestart? Plan) : NodeEvent;

@@ -5,248 +5,350 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>The questions that rows ask, each with one answer.</summary>
+/// <summary>Values and conditions that are derived from a <see cref="NodeView"/> and shared by the rules.</summary>
 internal static class NodeFacts
 {
-    /// <summary>How long a guard may be missing; on a starved machine a start takes seconds.</summary>
+    /// <summary>
+    /// How long the lease guard may take to start. On an overloaded machine this can be several seconds.
+    /// </summary>
     public static readonly TimeSpan GuardPatience = TimeSpan.FromSeconds(20);
 
-    public static bool Paused(this NodeView v) => v.Settings.Pause;
+    public static bool Paused(this NodeView view) => view.Settings.Pause;
 
-    public static bool StoreIsSilent(this NodeView v) => v.Dcs is DcsReading.Silent;
-
-    public static bool HasKey(this NodeView v) => v.Cluster is { Leader: { } leader } && leader.Name == v.Self;
-
-    public static bool LeaderIsAnother(this NodeView v) => v.Cluster is { Leader: { } leader } && leader.Name != v.Self;
-
-    public static bool Unlocked(this NodeView v) => v.Cluster is { Leader: null };
+    public static bool StoreIsSilent(this NodeView view) => view.Dcs is DcsReading.Silent;
 
     /// <summary>
-    /// Nobody has led for a <c>ttl</c> in which the store answered, and knew this node: who can reach it has written itself down by now.
+    /// Returns whether the leader key contains this node's name, whether or not its lease is confirmed.
     /// </summary>
-    public static bool IsLongUnled(this NodeView v) =>
-        v.Unlocked()
-        && v.State.Store.KnownSince is { } since
-        && v.At >= Instant.Max(since, v.State.Store.Loss?.At ?? since) + v.Settings.Ttl;
+    public static bool HasKey(this NodeView view) => view.Cluster is { Leader: { } leader } && leader.Name == view.Self;
 
-    public static NodeName LeaderName(this NodeView v) => v.Cluster?.LeaderName ?? NodeName.Nobody;
+    public static bool LeaderIsAnother(this NodeView view) =>
+        view.Cluster is { Leader: { } leader } && leader.Name != view.Self;
 
-    public static bool HasLease(this NodeView v) =>
-        v.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(v.At) && !v.Guard.Fired;
-
-    /// <summary>By its lease or, while the store is silent, by the word of all members.</summary>
-    public static bool MayStillLead(this NodeView v) =>
-        v.State.Leadership is { IsUnbroken: true } held && !held.Authority.HasRunOut(v.At) && !v.Guard.Fired;
-
-    /// <summary>An outage of the store ends the members' own keys, too. By now they had the time to write them again.</summary>
-    public static bool ListsAllMembers(this NodeView v) =>
-        v.State.Store.KnownSince is { } since && v.At >= since + v.Settings.Ttl;
-
-    public static bool Running(this NodeView v) => v.Postgres.IsRunning;
-
-    public static SqlReading.Answered? Sql(this NodeView v) =>
-        v.Running() ? v.Postgres.Sql as SqlReading.Answered : null;
-
-    public static DataDirectory.Initialized? Directory(this NodeView v) =>
-        v.Postgres.Directory as DataDirectory.Initialized;
-
-    /// <summary>Running, and known not to be in recovery; or not to be asked just now, and known to have been primary.</summary>
-    public static bool IsPrimary(this NodeView v) =>
-        v.Running() && (v.Sql() is { } sql ? !sql.InRecovery : v.State.Server.Role == LocalRole.Primary);
-
-    public static bool IsReplica(this NodeView v) => v.Sql() is { InRecovery: true };
+    /// <summary>Returns whether the DCS is available and has no leader key.</summary>
+    public static bool Unlocked(this NodeView view) => view.Cluster is { Leader: null };
 
     /// <summary>
-    /// A server that accepts writes now, or may come to do so without being told again. What is not known counts as
-    /// writable (S6). A server whose control file says "shut down" only lingers.
+    /// Returns whether the cluster has had no leader for a whole <c>ttl</c> during which this node was registered in
+    /// the DCS. By then, every member that can reach the DCS has registered too.
     /// </summary>
-    public static bool MayBeWritable(this NodeView v)
+    public static bool IsLongUnled(this NodeView view) =>
+        view.Unlocked()
+        && view.State.Store.KnownSince is { } since
+        && view.At >= Instant.Max(since, view.State.Store.Loss?.At ?? since) + view.Settings.Ttl;
+
+    public static NodeName LeaderName(this NodeView view) => view.Cluster?.LeaderName ?? NodeName.Nobody;
+
+    /// <summary>Returns whether this node has a confirmed lease that has not expired on the local clock.</summary>
+    public static bool HasLease(this NodeView view) =>
+        view.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(view.At) && !view.Guard.Fired;
+
+    /// <summary>Returns whether the leader key contains this node's name and its lease is valid.</summary>
+    public static bool HoldsLock(this NodeView view) => view.HasKey() && view.HasLease();
+
+    /// <summary>
+    /// Returns whether this node has write authority from its lease or from failsafe acknowledgements.
+    /// </summary>
+    public static bool MayStillLead(this NodeView view) =>
+        view.State.Leadership is { IsUnbroken: true } held && !held.Authority.HasRunOut(view.At) && !view.Guard.Fired;
+
+    /// <summary>
+    /// Returns whether all members have had time to register again. Member keys expire during a DCS outage.
+    /// </summary>
+    public static bool ListsAllMembers(this NodeView view) =>
+        view.State.Store.KnownSince is { } since && view.At >= since + view.Settings.Ttl;
+
+    /// <summary>Returns whether a postmaster is running in the data directory.</summary>
+    public static bool Running(this NodeView view) => view.Postgres.IsRunning;
+
+    /// <summary>
+    /// Returns the result of the last SQL probe, or null if the server is not running or did not respond.
+    /// </summary>
+    public static SqlReading.Answered? Sql(this NodeView view) =>
+        view.Running() ? view.Postgres.Sql as SqlReading.Answered : null;
+
+    /// <summary>Returns the data directory, or null if it is empty, unreadable or invalid.</summary>
+    public static DataDirectory.Initialized? Directory(this NodeView view) =>
+        view.Postgres.Directory as DataDirectory.Initialized;
+
+    /// <summary>
+    /// Returns whether the server runs as primary. If it cannot be queried, its last known role is used.
+    /// </summary>
+    public static bool IsPrimary(this NodeView view) =>
+        view.Running() && (view.Sql() is { } sql ? !sql.InRecovery : view.State.Server.Role == LocalRole.Primary);
+
+    public static bool IsReplica(this NodeView view) => view.Sql() is { InRecovery: true };
+
+    /// <summary>
+    /// Returns whether the server accepts writes or could start to do so without further action by the agent. A server
+    /// in an unknown state counts as writable (invariant S6 of docs/invariants.md).
+    /// </summary>
+    public static bool MayBeWritable(this NodeView view)
     {
-        if (!v.Running() || v.IsShuttingDown())
+        if (!view.Running() || view.IsShuttingDown())
         {
             return false;
         }
 
-        return v.Sql() is { InRecovery: false }
-            || v.State.Server.Role == LocalRole.Primary
-            || v.State.Server.MayBePromoting
-            || (
-                v.State.Server.Role == LocalRole.Unknown
-                && v.Sql() is null
-                && !v.IsBeingStartedAsReplica()
-                && v.Directory() is not { HasStandbySignal: true }
-            );
+        var server = view.State.Server;
+        if (view.Sql() is { InRecovery: false } || server.Role == LocalRole.Primary || server.MayBePromoting)
+        {
+            return true;
+        }
+
+        var isStandby = view.IsBeingStartedAsReplica() || view.Directory() is { HasStandbySignal: true };
+        return server.Role == LocalRole.Unknown && view.Sql() is null && !isStandby;
     }
 
-    /// <summary>The very server that was stopped for a hand-over, whose control file says "shut down", is not gone yet.</summary>
-    public static bool IsShuttingDown(this NodeView v) =>
-        v.State.Operation?.DownSince is { } downAt
-        && v.Postgres.Process is ServerProcess.Running { Since: var since }
+    /// <summary>
+    /// Returns whether the server has completed its shutdown checkpoint for a handover, but its postmaster has not
+    /// exited yet.
+    /// </summary>
+    public static bool IsShuttingDown(this NodeView view) =>
+        view.State.Operation?.DownSince is { } downAt
+        && view.Postgres.Process is ServerProcess.Running { Since: var since }
         && since < downAt;
 
-    /// <summary>This agent wrote the signal file and is starting the server with it; the reading of the directory may be older.</summary>
-    private static bool IsBeingStartedAsReplica(this NodeView v) =>
-        v.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup };
-
-    /// <summary>No server runs here, and nothing is under way that could bring one up.</summary>
-    public static bool NothingComesUp(this NodeView v) =>
-        !v.Running() && v.Job is null && !v.State.Server.IsBeingFenced;
+    /// <summary>
+    /// The job has written <c>standby.signal</c>, but the last reading of the directory may not show it yet.
+    /// </summary>
+    private static bool IsBeingStartedAsReplica(this NodeView view) =>
+        view.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup };
 
     /// <summary>
-    /// What may be started as primary again: the data directory that the server ran from. The reading of what lies there may be older
-    /// than the server's end, for a mount can do both at once.
+    /// Returns whether no server is running and no job or fencing is in progress that could start one.
     /// </summary>
-    public static FileIdentity LedFrom(this NodeView v) =>
-        v.State.Server.Served.Directory.IsKnown ? v.State.Server.Served.Directory : v.Directory()?.Identity ?? default;
+    public static bool NothingComesUp(this NodeView view) =>
+        !view.Running() && view.Job is null && !view.State.Server.IsBeingFenced;
 
-    /// <summary>The server here belongs to another cluster than the one in the store: it has nothing to say there.</summary>
-    public static bool IsForeignCluster(this NodeView v) =>
-        v.IsNamedOtherwise()
-        && v.Directory() is { Unfinished: false }
-        && v.State.Operation is not { CreatesCluster: true };
+    /// <summary>
+    /// Returns the identity of the data directory that the server last ran from. Only that directory may be started as
+    /// the leader's.
+    /// </summary>
+    /// <remarks>
+    /// The current reading is only a fallback, because a mount can stop the server and replace the directory at the
+    /// same time.
+    /// </remarks>
+    public static FileIdentity LedFrom(this NodeView view) =>
+        view.State.Server.Served.Directory.IsKnown
+            ? view.State.Server.Served.Directory
+            : view.Directory()?.Identity ?? default;
 
-    /// <summary>The store names a cluster, and not the one of the server here.</summary>
-    public static bool IsNamedOtherwise(this NodeView v) =>
-        v.Cluster is { HasValidInitialize: true } cluster
-        && v.Directory() is { } directory
+    /// <summary>
+    /// Returns whether the local data directory is complete and belongs to a different cluster than the one in the DCS.
+    /// </summary>
+    public static bool IsForeignCluster(this NodeView view) =>
+        view.IsNamedOtherwise()
+        && view.Directory() is { Unfinished: false }
+        && view.State.Operation is not { CreatesCluster: true };
+
+    /// <summary>
+    /// Returns whether the system identifier in the DCS differs from that of the local data directory.
+    /// </summary>
+    public static bool IsNamedOtherwise(this NodeView view) =>
+        view.Cluster is { HasValidInitialize: true } cluster
+        && view.Directory() is { } directory
         && cluster.Initialize != directory.SystemIdentifier;
 
-    /// <summary>What lies here is a server of this cluster, whole, and of a history that may be continued as it is.</summary>
-    public static bool MayBeStarted(this NodeView v) =>
-        v.Directory() is { Damaged: false, Unfinished: false }
-        && !v.State.Server.IsDirectoryReplaced
-        && !v.HasLeftHistory()
-        && !v.IsForeignCluster();
+    /// <summary>Returns whether the data directory is intact, belongs to this cluster, and has not diverged.</summary>
+    public static bool MayBeStarted(this NodeView view) =>
+        view.Directory() is { Damaged: false, Unfinished: false }
+        && !view.State.Server.IsDirectoryReplaced
+        && !view.HasLeftHistory()
+        && !view.IsForeignCluster();
 
-    /// <summary>A time of the wall clock as an instant of this view.</summary>
-    public static Instant InstantOf(this NodeView v, DateTimeOffset at) => v.At + (at - v.Utc);
+    /// <summary>Converts a wall-clock time to an instant on the monotonic clock.</summary>
+    public static Instant InstantOf(this NodeView view, DateTimeOffset at) => view.At + (at - view.Utc);
 
-    /// <summary>How late what is scheduled may begin.</summary>
-    public static TimeSpan ScheduleSlack(this NodeView v) => v.Settings.LoopWait * 1.5;
+    /// <summary>Returns how late a scheduled switchover or restart may still start.</summary>
+    public static TimeSpan ScheduleSlack(this NodeView view) => view.Settings.LoopWait * 1.5;
 
-    /// <summary>For so long that starting one is known to fail.</summary>
-    public static bool GuardIsGone(this NodeView v) =>
-        v.Guard.MissingSince is { } since && v.At >= since + GuardPatience;
+    /// <summary>Returns whether the lease guard has been missing for so long that its start must have failed.</summary>
+    public static bool GuardIsGone(this NodeView view) =>
+        view.Guard.MissingSince is { } since && view.At >= since + GuardPatience;
 
-    /// <summary>Nobody would end the server if this agent were stopped now; null: somebody would, as far as the operator asks for it.</summary>
-    public static Reason? WhyUnguarded(this NodeView v) =>
-        v.GuardIsGone() ? ReasonId.NoGuard
-        : v.Guard.WatchdogProblem is { } problem ? new Reason(ReasonId.WatchdogUnusable, new() { Text = problem })
-        : null;
+    /// <summary>
+    /// Checks that the lease guard and any required watchdog would stop the server if this agent froze.
+    /// </summary>
+    /// <returns>The reason why they would not, or null.</returns>
+    public static Reason? WhyUnguarded(this NodeView view)
+    {
+        if (view.GuardIsGone())
+        {
+            return ReasonId.NoGuard;
+        }
 
-    public static bool RenewalDue(this NodeView v) => v.At >= v.State.Leadership.RenewAt;
+        return view.Guard.WatchdogProblem is { } problem
+            ? new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem })
+            : null;
+    }
 
-    public static Lsn Position(this NodeView v) => v.Sql()?.Position ?? Lsn.Unknown;
+    /// <summary>Returns whether it is time for the next attempt to renew or acquire the lock.</summary>
+    public static bool RenewalDue(this NodeView view) => view.At >= view.State.Leadership.RenewAt;
 
-    public static Timeline Timeline(this NodeView v) => v.Sql()?.Timeline ?? Model.Timeline.Unknown;
+    public static Lsn Position(this NodeView view) => view.Sql()?.Position ?? Lsn.Unknown;
 
-    /// <summary>An unscheduled request that this version can act on.</summary>
-    public static FailoverRequest? Request(this NodeView v) =>
-        v.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } && !v.HasStaleRequest()
+    public static Timeline Timeline(this NodeView view) => view.Sql()?.Timeline ?? Model.Timeline.Unknown;
+
+    /// <summary>
+    /// Returns the switchover or failover request in the DCS, or null if there is none, it is scheduled, or a rollback
+    /// has brought it back.
+    /// </summary>
+    public static FailoverRequest? Request(this NodeView view) =>
+        view.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } && !view.HasStaleRequest()
             ? request
             : null;
 
-    /// <summary>A rollback of the DCS has brought back the request in <c>/failover</c>.</summary>
-    public static bool HasStaleRequest(this NodeView v) =>
-        v.State.Store.Rollback?.StaleRequest is { } stale && v.Cluster?.Failover.Version == stale;
+    /// <summary>Returns whether a rollback of the DCS has brought back the request in <c>/failover</c>.</summary>
+    public static bool HasStaleRequest(this NodeView view) =>
+        view.State.Store.Rollback?.StaleRequest is { } stale && view.Cluster?.Failover.Version == stale;
 
-    public static bool RequestNamesMe(this NodeView v) => v.Request() is { } request && request.Candidate == v.Self;
+    public static bool RequestNamesMe(this NodeView view) =>
+        view.Request() is { } request && request.Candidate == view.Self;
 
-    /// <summary>The leader as somebody to connect to; null when it publishes no address.</summary>
-    public static Server.Upstream? LeaderUpstream(this NodeView v) =>
-        v.LeaderIsAnother() && v.Cluster?.LeaderMember is { ConnUrl: { } url } member ? new(member.Name, url) : null;
-
-    /// <summary>The primary outside that the whole cluster follows; null: it has one of its own, and all below is about that one.</summary>
-    public static Server.Upstream? Remote(this NodeView v) =>
-        v.Settings.Standby is { } standby
-            ? new(
-                new(standby.Address.Length > 0 ? standby.Address : "the archive"),
-                standby.Address.Length > 0 ? $"postgres://{standby.Address}" : "",
-                standby
-            )
+    /// <summary>
+    /// Returns the connection to the leader, or null if no other member leads or the leader publishes no
+    /// <c>conn_url</c>.
+    /// </summary>
+    public static Upstream? LeaderUpstream(this NodeView view) =>
+        view.LeaderIsAnother() && view.Cluster?.LeaderMember is { ConnUrl: { } url } member
+            ? new Upstream(member.Name, url)
             : null;
 
-    /// <summary>This node leads a standby cluster: it follows the remote primary, and the others follow it.</summary>
-    public static bool LeadsStandbyCluster(this NodeView v) =>
-        v.Settings.Standby is not null && (v.HasKey() || (v.StoreIsSilent() && v.HasLease()));
-
-    /// <summary>Whom a replica is to stream from, by its tags and by who leads; null: nobody.</summary>
-    /// <remarks>A server with a timeline of its own under the leader's number takes nothing from it: that WAL would hide where the two have parted.</remarks>
-    public static Server.Upstream? Upstream(this NodeView v)
+    /// <summary>Returns the remote primary of a standby cluster, or null if this is not a standby cluster.</summary>
+    public static Upstream? Remote(this NodeView view)
     {
-        var tags = v.Settings.Tags;
-        if (tags.NoStream || v.HasTwinTimeline() || v.Cluster is not { } cluster)
+        if (view.Settings.Standby is not { } standby)
         {
             return null;
         }
 
-        if (v.Remote() is { } remote && (v.HasKey() || (v.Unlocked() && !v.Paused())))
+        return standby.Address.Length > 0
+            ? new Upstream(new NodeName(standby.Address), $"postgres://{standby.Address}", standby)
+            : new Upstream(new NodeName("the archive"), "", standby);
+    }
+
+    /// <summary>
+    /// Returns whether this node is the standby leader, which follows the remote primary and is followed by the other
+    /// members.
+    /// </summary>
+    public static bool LeadsStandbyCluster(this NodeView view) =>
+        view.Settings.Standby is not null && (view.HasKey() || (view.StoreIsSilent() && view.HasLease()));
+
+    /// <summary>Returns the server that this replica should stream from, or null if it should not stream.</summary>
+    /// <remarks>
+    /// After a collision of timeline IDs the server must not stream, because the leader's WAL would overwrite the
+    /// records that show the divergence.
+    /// </remarks>
+    public static Upstream? Upstream(this NodeView view)
+    {
+        var tags = view.Settings.Tags;
+        if (tags.NoStream || view.HasTwinTimeline() || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        var mayFollowRemote = view.HasKey() || (view.Unlocked() && !view.Paused());
+        if (view.Remote() is { } remote && mayFollowRemote)
         {
             return remote;
         }
 
         if (
             !tags.ReplicateFrom.IsNobody
-            && tags.ReplicateFrom != v.Self
+            && tags.ReplicateFrom != view.Self
             && cluster.Find(tags.ReplicateFrom) is { ConnUrl: { } url } source
         )
         {
-            return new(source.Name, url);
+            return new Upstream(source.Name, url);
         }
 
-        return v.LeaderUpstream();
+        return view.LeaderUpstream();
     }
 
-    /// <summary>The leader as a running primary that tells so itself.</summary>
-    public static bool LeaderIsRunningPrimary(this NodeView v) =>
-        v.LeaderIsAnother() && v.Cluster?.LeaderMember is { IsRunning: true, IsPrimaryByRole: true, ConnUrl: not null };
+    /// <summary>Returns whether another member leads, and its member key shows a running primary.</summary>
+    public static bool LeaderIsRunningPrimary(this NodeView view) =>
+        view.LeaderIsAnother()
+        && view.Cluster?.LeaderMember is { IsRunning: true, IsPrimaryByRole: true, ConnUrl: not null };
 
     /// <summary>
-    /// The primary whose history the local one is measured by, and repaired from (S5): the leader, as far as it tells that it is one. In a standby cluster it
-    /// is the remote one, which tells nobody: each step that changes or removes data asks it itself. Null: there is none.
+    /// Returns the primary against which the local timeline is checked and from which it is repaired, or null if there
+    /// is none.
     /// </summary>
-    public static Server.Upstream? RunningPrimary(this NodeView v) =>
-        v.Remote() is { } remote
-            ? remote.HasAddress && v.Cluster is not null
-                ? remote
-                : null
-            : v.LeaderIsRunningPrimary()
-                ? v.LeaderUpstream()
-                : null;
+    /// <remarks>
+    /// In a standby cluster this is the remote primary. It publishes no state, so every job that changes or removes
+    /// data must query it first (invariant S5 of docs/invariants.md).
+    /// </remarks>
+    public static Upstream? RunningPrimary(this NodeView view)
+    {
+        if (view.Remote() is { } remote)
+        {
+            return remote.HasAddress && view.Cluster is not null ? remote : null;
+        }
 
-    /// <summary>The local history has left the cluster's, or a rewind has failed: leading with it would lose what the others have.</summary>
-    public static bool HasLeftHistory(this NodeView v) =>
-        v.State.Lineage.State is RewindState.Needed or RewindState.Failed;
+        return view.LeaderIsRunningPrimary() ? view.LeaderUpstream() : null;
+    }
 
     /// <summary>
-    /// The newest timeline of which the data directory has a checkpoint or, while no server runs, WAL.
+    /// Returns whether the local timeline has diverged or pg_rewind has failed. Promoting such a server would lose
+    /// commits.
     /// </summary>
-    public static Timeline DirectoryTimeline(this NodeView v) =>
-        v.Directory() is { } directory
+    public static bool HasLeftHistory(this NodeView view) =>
+        view.State.Lineage.State is RewindState.Needed or RewindState.Failed;
+
+    /// <summary>
+    /// Returns the newest timeline on which the data directory has a checkpoint or, if the server is stopped, WAL.
+    /// </summary>
+    public static Timeline DirectoryTimeline(this NodeView view) =>
+        view.Directory() is { } directory
             ? Model.Timeline.Max(directory.Checkpoint.Timeline, directory.WalEnd?.Timeline ?? default)
             : Model.Timeline.Unknown;
 
-    /// <summary>The local history may hold commits that no leader has decided to replace.</summary>
-    public static bool HasNewerHistory(this NodeView v) =>
-        v.State.Data.Record.HasNewerHistory
-        || (
-            v.Remote() is null
-            && v.LeaderIsRunningPrimary()
-            && v.Cluster?.LeaderMember?.Timeline is { IsKnown: true } leaders
-            && v.DirectoryTimeline() > leaders
-        );
+    /// <summary>
+    /// Returns whether the local data may be newer than the leader's, and must therefore not be rewound or removed
+    /// automatically.
+    /// </summary>
+    public static bool HasNewerHistory(this NodeView view)
+    {
+        if (view.State.Data.Record.HasNewerHistory)
+        {
+            return true;
+        }
 
-    public static bool HasTwinTimeline(this NodeView v) =>
-        v.State is { Lineage.State: RewindState.Failed, Lineage.HasTwin: true };
+        var hasLocalPrimary = view.Remote() is null && view.LeaderIsRunningPrimary();
+        return hasLocalPrimary
+            && view.Cluster?.LeaderMember?.Timeline is { IsKnown: true } leaderTimeline
+            && view.DirectoryTimeline() > leaderTimeline;
+    }
 
-    public static bool IsStartingUp(this NodeView v) => v.Running() && v.Postgres.Sql is SqlReading.Rejecting;
+    /// <summary>
+    /// Returns whether the local timeline and one of the leader's have the same ID but different WAL.
+    /// </summary>
+    public static bool HasTwinTimeline(this NodeView view) =>
+        view.State is { Lineage.State: RewindState.Failed, Lineage.HasTwin: true };
 
-    /// <summary>It is coming up as a standby, and cannot come up as anything else.</summary>
-    public static bool IsStartingStandby(this NodeView v) =>
-        v.IsStartingUp()
-        && v.State is { Server.Role: not LocalRole.Primary, Server.MayBePromoting: false }
-        && v.Directory() is { HasStandbySignal: true };
+    public static bool IsStartingUp(this NodeView view) => view.Running() && view.Postgres.Sql is SqlReading.Rejecting;
 
-    public static bool BackingOff(this NodeView v, Instant? failedAt) =>
-        failedAt is { } at && v.At < at + v.Settings.LoopWait;
+    /// <summary>Returns whether the server is starting up and can only come up as a standby.</summary>
+    public static bool IsStartingStandby(this NodeView view) =>
+        view.IsStartingUp()
+        && view.State is { Server.Role: not LocalRole.Primary, Server.MayBePromoting: false }
+        && view.Directory() is { HasStandbySignal: true };
+
+    /// <summary>Returns whether less than one <c>loop_wait</c> has passed since a failure.</summary>
+    public static bool BackingOff(this NodeView view, Instant? failedAt) =>
+        failedAt is { } at && view.At < at + view.Settings.LoopWait;
+
+    /// <summary>Returns whether the settings require an election to respect <c>/sync</c>.</summary>
+    public static bool MustRespectSyncKey(this NodeView view)
+    {
+        // If synchronous_mode is invalid, this node's last valid value may be older than the one that the leader used.
+        var isModeInvalid = view.Settings.InvalidSettings.Any(setting => setting.Path is ["synchronous_mode"]);
+        return view.Settings.Sync.IsOn || view.Settings.Standby is not null || isModeInvalid;
+    }
+
+    /// <summary>Returns whether <c>/sync</c> lists the member as the leader or as a synchronous standby.</summary>
+    public static bool Lists(this SyncState sync, NodeName name) =>
+        sync.Leader == name
+        || sync.Voters.Any(voter => string.Equals(voter, name.Value, StringComparison.OrdinalIgnoreCase));
 }

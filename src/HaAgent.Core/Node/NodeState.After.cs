@@ -7,10 +7,11 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <content>The one place in which events change what the node knows: it tells each part what happened.</content>
+/// <summary>The state transitions. Each event is dispatched to the parts of the state that it affects.</summary>
 public sealed partial record NodeState
 {
-    /// <summary>What the node knows after something happened. Pure.</summary>
+    /// <summary>Returns the state after an event. This is a pure function.</summary>
+    /// <exception cref="ArgumentException">The event type is unknown.</exception>
     public NodeState After(NodeEvent happened)
     {
         var state = Changed(happened);
@@ -22,6 +23,14 @@ public sealed partial record NodeState
     }
 
     private NodeState Changed(NodeEvent happened) =>
+        ApplyLoopEvent(happened)
+        ?? ApplyLeadershipEvent(happened)
+        ?? ApplyPeerEvent(happened)
+        ?? ApplyServerEvent(happened)
+        ?? ApplyHousekeepingEvent(happened)
+        ?? throw new ArgumentException($"The event {happened.GetType().Name} has no handler.", nameof(happened));
+
+    private NodeState? ApplyLoopEvent(NodeEvent happened) =>
         happened switch
         {
             Observed observed => AfterReadings(observed.Seen with { State = this }),
@@ -33,26 +42,24 @@ public sealed partial record NodeState
                 NameIsTaken = woken.IsNameTaken,
             },
             RecordLoaded loaded => this with { Data = DataEvidence.From(loaded.Record) },
-            LockSought sought => this with { Leadership = Leadership.ObtainedBy(sought.Origin) },
             EndBegun => this with { ShutdownRequested = true },
+            OperationBegan started => this with
+            {
+                Operation = started.Operation,
+                Server = started.Operation.IsAskedFor ? Server.MayTryAgain() : Server,
+            },
+            RestartScheduled scheduled => this with { ScheduledRestart = scheduled.Plan },
+            _ => null,
+        };
 
-            LeaseAsked asked => this with { Leadership = Leadership.Asked(asked.Request) },
+    private NodeState? ApplyLeadershipEvent(NodeEvent happened) =>
+        happened switch
+        {
+            LockSought attempt => this with { Leadership = Leadership.ObtainedBy(attempt.Origin) },
+            LeaseAsked sent => this with { Leadership = Leadership.Asked(sent.Request) },
             RecordAnswered => this with { Leadership = Leadership.Asked(StoreRequest.None) },
-            LeaseAnswered answered => answered.Answer.Outcome != LeaseOutcome.Held
-                ? this with
-                {
-                    Leadership = Leadership.Answered(answered),
-                }
-                : this with
-                {
-                    Leadership = Leadership.Answered(answered),
-                    Failsafe = Leadership.IsUnbroken ? Failsafe : Failsafe.LeadsAnew(),
-                    Server = Server.Leads(),
-
-                    // With a new lease: another may have led since the number was reserved, and used it without a word.
-                    Promotion = answered.Request == StoreRequest.Renewing ? Promotion : PromotionState.None,
-                },
-            TimelineAnswered answered => this with { Promotion = Promotion.NumberAnswered(answered) },
+            LeaseAnswered completed => AfterLeaseRequest(completed),
+            TimelineAnswered completed => this with { Promotion = Promotion.NumberAnswered(completed) },
             KeyBeingReleased => this with
             {
                 Leadership = Leadership.BeingReleased(),
@@ -69,81 +76,96 @@ public sealed partial record NodeState
                 Leadership = Leadership.Released(released),
                 UpkeepDone = UpkeepDone.LeaseGivenUp(),
             },
-            OperationBegan began => this with
-            {
-                Operation = began.Operation,
-                Server = began.Operation.IsAskedFor ? Server.MayTryAgain() : Server,
-            },
             BootstrapClaimed => this with { Leadership = Leadership.Bootstraps() },
-            FirstKeyAsked asked => this with { Leadership = Leadership.NotKnown(asked.WritableUntil) },
-            TimingTold told => this with
+            FirstKeyAsked requested => this with { Leadership = Leadership.NotKnown(requested.WritableUntil) },
+            TimingTold configured => this with
             {
-                Leadership = Leadership.Retimed(told.Timing, told.At),
-                UpkeepDone = Leadership.StoreTiming?.Ttl == told.Timing.Ttl ? UpkeepDone : UpkeepDone.LeaseChanges(),
+                Leadership = Leadership.Retimed(configured.Timing, configured.At),
+                UpkeepDone =
+                    Leadership.StoreTiming?.Ttl == configured.Timing.Ttl ? UpkeepDone : UpkeepDone.LeaseChanges(),
             },
+            _ => null,
+        };
 
-            ConsentAsked asked => this with { Failsafe = Failsafe.Asked(asked.At) },
-            ConsentHeard heard when !Failsafe.Awaits(heard) => this,
-            ConsentHeard heard => this with
+    private NodeState AfterLeaseRequest(LeaseAnswered completed)
+    {
+        if (completed.Answer.Outcome != LeaseOutcome.Held)
+        {
+            return this with { Leadership = Leadership.Answered(completed) };
+        }
+
+        return this with
+        {
+            Leadership = Leadership.Answered(completed),
+            Failsafe = Leadership.IsUnbroken ? Failsafe : Failsafe.LeadsAnew(),
+            Server = Server.Leads(),
+
+            // A new lease voids the reserved timeline ID: another leader may have used it in the meantime.
+            Promotion = completed.Request == StoreRequest.Renewing ? Promotion : PromotionState.None,
+        };
+    }
+
+    private NodeState? ApplyPeerEvent(NodeEvent happened) =>
+        happened switch
+        {
+            ConsentAsked sent => this with { Failsafe = Failsafe.Asked(sent.At) },
+            ConsentHeard responses when !Failsafe.Awaits(responses) => this,
+            ConsentHeard responses => this with
             {
-                Failsafe = Failsafe.Heard(heard),
-                Leadership = heard.PromisedFor is { } time
-                    ? Leadership.Agreed(LeaseTimes.From(heard.SentAt, time), heard.At)
+                Failsafe = Failsafe.Heard(responses),
+                Leadership = responses.PromisedFor is { } duration
+                    ? Leadership.Agreed(LeaseTimes.From(responses.SentAt, duration), responses.At)
                     : Leadership,
             },
             SlotsPassed slots => this with { Failsafe = Failsafe.Heard(slots) },
             PromiseGiven given => this with { Failsafe = Failsafe.Promises(given.Promise) },
             FailsafeBeingListed => this with { Failsafe = Failsafe.BeingListed() },
             FailsafeListed listed => this with { Failsafe = Failsafe.ListedAs(listed.Members) },
-
-            PeersAsked asked => this with { Peers = Peers.Asked(asked.At) },
-            PeerAnswered answered => this with { Peers = Peers.Answered(answered.Reading) },
+            PeersAsked started => this with { Peers = Peers.Asked(started.At) },
+            PeerAnswered response => this with { Peers = Peers.Answered(response.Reading) },
             PeersHeard => this with { Peers = Peers.Ended() },
+            _ => null,
+        };
 
+    private NodeState? ApplyServerEvent(NodeEvent happened) =>
+        happened switch
+        {
             JobEnded ended => AfterJob(ended),
             AboutToBecomeWritable { Job: var job } => this with
             {
                 Server = Server.BecomesWritable(byPromotion: job is JobSpec.Promote),
                 UpkeepDone = job is JobSpec.Promote ? UpkeepDone.CheckpointIs(CheckpointState.Due) : UpkeepDone,
             },
-            FenceBegun begun => this with
+            FenceBegun { TookTooLongToStart: true } started => this with
             {
-                Server = (
-                    begun.TookTooLongToStart
-                        ? Server.DidNotStart(
-                            asPrimary: true,
-                            "the start took longer than primary_start_timeout",
-                            begun.At
-                        )
-                        : Server
-                ).FenceBegun(),
+                Server = Server
+                    .DidNotStart(asPrimary: true, "the start took longer than primary_start_timeout", started.At)
+                    .FenceBegun(),
             },
+            FenceBegun => this with { Server = Server.FenceBegun() },
             FenceEnded ended => this with
             {
                 Server = Server.FenceEnded(ended.InSilence),
                 Lineage = Lineage.InDoubtUnlessKnown(),
                 Leadership = Leadership.Fenced(ended.MayKeepLease, ended.At),
             },
-            SyncStepBegan began => this with { Replication = Replication.Begins(began) },
+            SyncStepBegan started => this with { Replication = Replication.Begins(started) },
             SyncStepEnded ended => this with { Replication = Replication.Ended(ended) },
-            StandbysCounted counted => this with { UpkeepDone = UpkeepDone.CountedStandbys(counted.Shortfall) },
             ConfigurationBegun => this with { Server = Server.ConfigurationBegun() },
             ConfigurationApplied applied => this with { Server = Server.Configured(applied) },
+            _ => null,
+        };
 
-            RestartScheduled scheduled => this with { ScheduledRestart = scheduled.Plan },
-
-            MemberRecordWritten written => this with
-            {
-                UpkeepDone = UpkeepDone.WroteMember(
-                    written.IsWritten && Leadership.StoreTiming == written.StoreTiming ? written.Json : null,
-                    written.At
-                ),
-            },
-            SessionKept kept => this with { UpkeepDone = UpkeepDone.KeptSession(kept.At) },
+    private NodeState? ApplyHousekeepingEvent(NodeEvent happened) =>
+        happened switch
+        {
+            MemberRecordWritten written => AfterMemberKeyWrite(written),
+            SessionKept renewed => this with { UpkeepDone = UpkeepDone.KeptSession(renewed.At) },
             StatusWritten written => this with { UpkeepDone = UpkeepDone.WroteStatus(written.At) },
+            StandbysCounted counted => this with { UpkeepDone = UpkeepDone.CountedStandbys(counted.Shortfall) },
             SlotsChanged changed => this with { UpkeepDone = UpkeepDone.ChangedSlots(changed.At) },
             SlotsCompared compared => this with { UpkeepDone = UpkeepDone.ComparedSlots(compared.ToCopy) },
-            SlotsRefused refused => this with { UpkeepDone = UpkeepDone.Refused(refused.Names) },
+            SlotsRefused failed => this with { UpkeepDone = UpkeepDone.Refused(failed.Names) },
             SlotCopiesVerified verified => this with { UpkeepDone = UpkeepDone.Verified(verified) },
             SlotsMeasured measured => this with { UpkeepDone = UpkeepDone.MeasuredSlots(measured.TooLarge) },
             SlotsRetained retained => this with { UpkeepDone = UpkeepDone.Retains(retained.Slots) },
@@ -154,7 +176,13 @@ public sealed partial record NodeState
             },
             CheckpointEnded => this,
             ConnectionsOpened opened => this with { UpkeepDone = UpkeepDone.WarmedUp(opened.Request) },
-            Announced announced => this with { UpkeepDone = UpkeepDone.Announced(announced.Role) },
-            _ => throw new ArgumentException($"Nobody takes note of {happened.GetType().Name}.", nameof(happened)),
+            Announced reported => this with { UpkeepDone = UpkeepDone.Announced(reported.Role) },
+            _ => null,
         };
+
+    private NodeState AfterMemberKeyWrite(MemberRecordWritten written)
+    {
+        var isCurrent = written.IsWritten && Leadership.StoreTiming == written.StoreTiming;
+        return this with { UpkeepDone = UpkeepDone.WroteMember(isCurrent ? written.Json : null, written.At) };
+    }
 }

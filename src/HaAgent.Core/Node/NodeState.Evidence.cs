@@ -5,11 +5,15 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <content>How each reading shows whether the DCS or the data directory has gone back in time.</content>
+/// <summary>
+/// Detects from the readings whether the DCS or the data directory has been restored to an older state.
+/// </summary>
 public sealed partial record NodeState
 {
-    /// <summary>Whether a rollback has brought back this <c>/config</c> in place of the newer one in force.</summary>
-    /// <remarks>The loop asks before it applies the reading to this state.</remarks>
+    /// <summary>
+    /// Returns whether this <c>/config</c> was brought back by a rollback and is older than the one in use.
+    /// </summary>
+    /// <remarks>The HA loop calls this before it applies the reading to the state.</remarks>
     internal bool RejectsConfigOf(ClusterState cluster, NodeName self, Instant at) =>
         (NewRollback(cluster, self, at) ?? Store.Rollback)?.StaleConfig == cluster.ConfigVersion;
 
@@ -34,29 +38,29 @@ public sealed partial record NodeState
         };
     }
 
-    private NodeState AfterDcsRollback(NodeView v)
+    private NodeState AfterDcsRollback(NodeView view)
     {
-        if (v.Cluster is not { } cluster)
+        if (view.Cluster is not { } cluster)
         {
             return this;
         }
 
-        if (NewRollback(cluster, v.Self, v.At) is not { } rollback)
+        if (NewRollback(cluster, view.Self, view.At) is not { } rollback)
         {
-            return this with { Store = Store.Read(cluster, IsRollbackOver(v, cluster) ? null : Store.Rollback) };
+            return this with { Store = Store.Read(cluster, IsRollbackOver(view, cluster) ? null : Store.Rollback) };
         }
 
         var leadership = Leadership.ObtainedBy(LockOrigin.Inherited);
-        if (v.MayBeWritable() && !Server.IsBeingFenced)
+        if (view.MayBeWritable() && !Server.IsBeingFenced)
         {
-            leadership = leadership.PrimaryRolledBack(v.At);
+            leadership = leadership.PrimaryRolledBack(view.At);
         }
-        else if (v.Settings.Standby is not null && rollback.WasLeader)
+        else if (view.Settings.Standby is not null && rollback.WasLeader)
         {
-            leadership = leadership.Reclaims(v.At + v.Settings.Ttl);
+            leadership = leadership.Reclaims(view.At + view.Settings.Ttl);
         }
 
-        // The member key may hold an older record on the same lease.
+        // The member key may have been restored to an older value on the same lease, so it must be written again.
         return this with
         {
             Store = Store.Read(cluster, rollback),
@@ -66,35 +70,36 @@ public sealed partial record NodeState
         };
     }
 
-    private bool IsRollbackOver(NodeView v, ClusterState cluster)
+    private bool IsRollbackOver(NodeView view, ClusterState cluster)
     {
         if (Store.Rollback is not { } rollback || cluster is not { Leader: { } key, LeaderMember: { } leader })
         {
             return false;
         }
 
-        if (key.Name == v.Self)
+        if (key.Name == view.Self)
         {
             return Leadership is { Origin: LockOrigin.Incumbent, ReclaimUntil: null } && rollback.IsRepairedIn(cluster);
         }
 
         // Restored keys look like live ones until they are written again or their lease has had time to expire.
         var isLive =
-            (key.Version, leader.KeyVersion) != rollback.Leader || v.At >= rollback.NoticedAt + (2 * v.Settings.Ttl);
+            (key.Version, leader.KeyVersion) != rollback.Leader
+            || view.At >= rollback.NoticedAt + (2 * view.Settings.Ttl);
         return isLive
             && leader.LeaseId == key.LeaseId
             && leader is { IsRunning: true, Role: "primary" or "standby_leader", ReportsDcsRollback: false };
     }
 
-    private NodeState AfterLockOrigin(NodeView v)
+    private NodeState AfterLockOrigin(NodeView view)
     {
-        if (v.LeaderIsAnother())
+        if (view.LeaderIsAnother())
         {
             return this with { Leadership = Leadership.ObtainedBy(LockOrigin.Inherited) };
         }
 
-        var isInOffice = v.Sql() is { } sql && (!sql.InRecovery || v.Settings.Standby is not null);
-        return v.HasKey() && v.HasLease() && isInOffice
+        var hasLeaderRole = view.Sql() is { } sql && (!sql.InRecovery || view.Settings.Standby is not null);
+        return view.HoldsLock() && hasLeaderRole
             ? this with
             {
                 Leadership = Leadership.ObtainedBy(LockOrigin.Incumbent),
@@ -102,56 +107,58 @@ public sealed partial record NodeState
             : this;
     }
 
-    private NodeState AfterData(NodeView v)
+    private NodeState AfterData(NodeView view)
     {
-        if (v.Directory() is not { Unfinished: false } directory || v.IsNamedOtherwise())
+        if (view.Directory() is not { Unfinished: false } directory || view.IsNamedOtherwise())
         {
             return this;
         }
 
         if (directory.SystemIdentifier != Data.Record.SystemIdentifier)
         {
-            return v.Cluster is { } first ? WithFirstRecord(v, directory, first) : this;
+            return view.Cluster is { } first ? WithFirstRecord(view, directory, first) : this;
         }
 
         var data = Data.WithCopy(directory.CopyId);
-        if (v.Cluster is { } cluster && v.Settings.Standby is null)
+        if (view.Cluster is { } cluster && view.Settings.Standby is null)
         {
-            data = data.WithReportedPosition(FlushedByStatus(v, directory, cluster.Status), v.At);
+            data = data.WithReportedPosition(FlushedByStatus(view, directory, cluster.Status), view.At);
         }
 
-        data = Measure(data, v, directory);
-        return this with { Data = v.Cluster is { } current ? WithClusterFacts(data, v, current) : data };
+        data = Measure(data, view, directory);
+        return this with { Data = view.Cluster is { } current ? WithClusterFacts(data, view, current) : data };
     }
 
     /// <summary>
-    /// No agent has kept a record of this cluster here. A running server and the last leader are trusted, as Patroni
-    /// trusted them. A stopped standby may be a restored backup on a new host.
+    /// Creates the node record when this node has none for the cluster. A running server and the last leader are
+    /// trusted, as Patroni trusts them. A stopped standby is not, because it may be a backup restored on a new host.
     /// </summary>
-    private NodeState WithFirstRecord(NodeView v, DataDirectory.Initialized directory, ClusterState cluster)
+    private NodeState WithFirstRecord(NodeView view, DataDirectory.Initialized directory, ClusterState cluster)
     {
         var record = new NodeRecord
         {
             SystemIdentifier = directory.SystemIdentifier,
             CopyId = directory.CopyId,
-            IsUnverified = !v.Running() && cluster.Sync.Leader != v.Self,
+            IsUnverified = !view.Running() && cluster.Sync.Leader != view.Self,
         };
 
-        // A rollback that the record of another cluster showed was the removal of that cluster.
+        // If the old record belongs to another cluster, the apparent rollback was the removal of that cluster.
         var isAnotherCluster = Data.Record.SystemIdentifier.Length > 0;
         var state = this with
         {
             Data = DataEvidence.From(record),
             Store = isAnotherCluster ? Store.Read(cluster, rollback: null) : Store,
         };
-        return state.AfterData(v with { State = state });
+        return state.AfterData(view with { State = state });
     }
 
-    /// <summary>The position that <c>/status</c> shows this node to have flushed; unknown if it shows none.</summary>
-    private WalPosition FlushedByStatus(NodeView v, DataDirectory.Initialized directory, ClusterStatus status)
+    /// <summary>
+    /// Returns the position that this node has flushed according to <c>/status</c>, or an unknown position.
+    /// </summary>
+    private WalPosition FlushedByStatus(NodeView view, DataDirectory.Initialized directory, ClusterStatus status)
     {
         // The optime may be inside a record, so only the WAL files of a stopped server can be compared with it.
-        var isStoppedLeader = v.HasKey() && !v.Running() && !directory.HasStandbySignal;
+        var isStoppedLeader = view.HasKey() && !view.Running() && !directory.HasStandbySignal;
         if (isStoppedLeader && directory.WalEnd is { Lsn.IsKnown: true } end && end.Lsn < status.Optime)
         {
             var isFromPatroni = !status.Timeline.IsKnown && Leadership.Origin == LockOrigin.Inherited;
@@ -161,27 +168,29 @@ public sealed partial record NodeState
             }
         }
 
-        return status.Flushed.TryGetValue(v.Self.Value, out var lsn) ? new(status.Timeline, lsn) : default;
+        return status.Flushed.TryGetValue(view.Self.Value, out var lsn)
+            ? new WalPosition(status.Timeline, lsn)
+            : default;
     }
 
-    private static DataEvidence Measure(DataEvidence data, NodeView v, DataDirectory.Initialized directory)
+    private static DataEvidence Measure(DataEvidence data, NodeView view, DataDirectory.Initialized directory)
     {
-        if (v.Sql() is { } sql)
+        if (view.Sql() is { } sql)
         {
             var durable = sql.InRecovery ? sql.Replayed : sql.Flushed;
             return data.WithWalEnd(sql.WalPosition, sql.ReplaysOwnWal ? null : sql.AskedAt, durable);
         }
 
-        if (v.Running() || v.Job is not null || directory.WalEnd is not { } end)
+        if (view.Running() || view.Job is not null || directory.WalEnd is not { } end)
         {
             return data;
         }
 
         var isFlushed = directory.State is ControlState.ShutDown or ControlState.ShutDownInRecovery;
-        return data.WithWalEnd(end, v.At, isFlushed ? end.Lsn : Lsn.Unknown);
+        return data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown);
     }
 
-    private DataEvidence WithClusterFacts(DataEvidence data, NodeView v, ClusterState cluster)
+    private DataEvidence WithClusterFacts(DataEvidence data, NodeView view, ClusterState cluster)
     {
         var record = data.Record;
         if (Store.Rollback is null && cluster.HasValidInitialize && !cluster.Sync.IsUnreadable)
@@ -190,60 +199,66 @@ public sealed partial record NodeState
             record = record with { Dcs = cluster.Mark, Sync = sync };
         }
 
-        var leads = v.HasLease() && v.Sql() is { InRecovery: false } && data.BehindAt is null;
-        var follows = HasCaughtUp(v, cluster);
+        var leads = view.HasLease() && view.Sql() is { InRecovery: false } && data.BehindAt is null;
+        var follows = HasCaughtUp(view, cluster);
         data = data.With(
             record with
             {
-                ClusterTimeline = leads || follows ? v.Timeline() : LastLeadersTimeline(v, record, cluster),
-                IsUnverified = record.IsUnverified && !leads && MustStayUnverified(v, data, record.Sync),
+                ClusterTimeline = leads || follows ? view.Timeline() : LastLeadersTimeline(view, record, cluster),
+                IsUnverified = record.IsUnverified && !leads && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !leads,
             }
         );
-        return follows && record.Reached.Timeline > v.Timeline() ? data.WithoutPosition() : data;
+        return follows && record.Reached.Timeline > view.Timeline() ? data.WithoutPosition() : data;
     }
 
-    private Timeline LastLeadersTimeline(NodeView v, NodeRecord record, ClusterState cluster)
+    private Timeline LastLeadersTimeline(NodeView view, NodeRecord record, ClusterState cluster)
     {
-        if (v.Settings.Standby is null)
+        if (view.Settings.Standby is null)
         {
             return Timeline.Max(record.ClusterTimeline, cluster.ClusterTimeline, cluster.Status.Timeline);
         }
 
-        // A standby cluster has no timeline of its own once it follows its source.
-        return StreamsWithoutDoubt(v) ? Timeline.Unknown : record.ClusterTimeline;
+        // A standby cluster has no timeline of its own once it streams from its source.
+        return StreamsWithoutDoubt(view) ? Timeline.Unknown : record.ClusterTimeline;
+    }
+
+    /// <summary>Returns whether the data directory remains unverified.</summary>
+    /// <remarks>
+    /// A leader adds a standby to <c>/sync</c> only after it has caught up. Once this node's name has been absent, a
+    /// later entry therefore refers to the current directory. A leader without standbys cannot be verified that way and
+    /// is judged by its WAL position alone.
+    /// </remarks>
+    private static bool MustStayUnverified(NodeView view, DataEvidence data, SyncState sync)
+    {
+        var isNamed = !sync.Voters.IsEmpty && sync.Lists(view.Self);
+        var mayBeNamed = isNamed || view.Cluster is { Sync.IsUnreadable: true };
+        return view.MustRespectSyncKey() && (mayBeNamed || data.BehindAt is not null);
     }
 
     /// <summary>
-    /// A leader adds a name to <c>/sync</c> only after that standby has caught up. Once the name has been absent, a
-    /// later entry therefore describes this directory. A leader without standbys has no such way to be verified, and
-    /// is judged by its WAL position alone.
+    /// Returns whether the server streams on the primary's timeline and has reached the position in <c>/status</c>.
     /// </summary>
-    private static bool MustStayUnverified(NodeView v, DataEvidence data, SyncState sync)
+    private bool HasCaughtUp(NodeView view, ClusterState cluster)
     {
-        var isNamed = !sync.Voters.IsEmpty && SyncElection.IsNamed(sync, v.Self);
-        var mayBeNamed = isNamed || v.Cluster is { Sync.IsUnreadable: true };
-        return SyncElection.IsInForce(v) && (mayBeNamed || data.BehindAt is not null);
-    }
-
-    /// <summary>The server streams on the primary's timeline and has reached the position in <c>/status</c>.</summary>
-    private bool HasCaughtUp(NodeView v, ClusterState cluster)
-    {
-        if (Store.Rollback is not null || !v.LeaderIsRunningPrimary() || !StreamsWithoutDoubt(v))
+        if (Store.Rollback is not null || !view.LeaderIsRunningPrimary() || !StreamsWithoutDoubt(view))
         {
             return false;
         }
 
-        return v.Sql() is { Timeline.IsKnown: true } sql
+        return view.Sql() is { Timeline.IsKnown: true } sql
             && sql.Timeline == cluster.LeaderMember?.Timeline
             && sql.Replayed >= cluster.Status.Optime;
     }
 
-    private bool StreamsWithoutDoubt(NodeView v) =>
-        v.Sql() is { ReplicationState: "streaming" } && Lineage.State is (RewindState.Idle or RewindState.Done);
+    private bool StreamsWithoutDoubt(NodeView view) =>
+        view.Sql() is { ReplicationState: "streaming" } && Lineage.State is (RewindState.Idle or RewindState.Done);
 
-    /// <summary>Remembers whether a comparison found history that the leader's cannot have replaced.</summary>
-    /// <param name="isTwin">The leader's history has another timeline with the number of the local one.</param>
+    /// <summary>Records whether a divergence check found local history that is newer than the leader's.</summary>
+    /// <param name="facts">The result of the check.</param>
+    /// <param name="isTwin">
+    /// Whether the leader's history has a different timeline with the same ID as the local one.
+    /// </param>
     private DataEvidence DataAfterComparison(DivergenceFacts facts, bool isTwin)
     {
         var record = Data.Record;

@@ -6,21 +6,54 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <content>How the end of a job changes what is known.</content>
+/// <summary>The state transitions at the end of a job.</summary>
 public sealed partial record NodeState
 {
     private NodeState AfterJob(JobEnded ended) =>
-        (ended.Job, ended.Result) switch
+        ended.Job switch
         {
-            (JobSpec.BaseBackup, JobResult.Started { Outcome: not StartOutcome.Failed }) => this with
+            JobSpec.BaseBackup => AfterBaseBackup(ended),
+            JobSpec.StartPrimary => AfterStart(asPrimary: true, ended.Result, ended.At),
+            JobSpec.StartReplica => AfterStart(asPrimary: false, ended.Result, ended.At),
+            JobSpec.PrePromote or JobSpec.ReceiveRest or JobSpec.CheckPromotion or JobSpec.Promote => AfterPromotionJob(
+                ended
+            ),
+            JobSpec.Compare or JobSpec.Rewind or JobSpec.Discard => AfterRepairJob(ended),
+            JobSpec.StopForHandOver stop when ended.Result is JobResult.Down => this with
+            {
+                Server = Server.Stopped(),
+                RequestTried = stop.Request,
+                Lineage = Lineage.InDoubt(),
+                Peers = Peers.Anew(),
+            },
+            JobSpec.StopForHandOver stop => this with { Server = Server.Stopped(), RequestTried = stop.Request },
+
+            // The next comparison of slots shows whether any are still missing.
+            JobSpec.CopySlots => this with
+            {
+                Server = ended.Result is JobResult.Done ? Server.Stopped() : Server.Stopped().RepairFailed(ended.At),
+                UpkeepDone = UpkeepDone.ComparedSlots([]),
+            },
+
+            // The remote primary may have diverged from this server.
+            JobSpec.StopForDemotion => this with { Server = Server.Stopped(), Lineage = Lineage.InDoubt() },
+            JobSpec.Stop or JobSpec.StopForRestart => this with { Server = Server.Stopped() },
+            _ => this,
+        };
+
+    private NodeState AfterBaseBackup(JobEnded ended) =>
+        ended.Result switch
+        {
+            JobResult.Started { Outcome: not StartOutcome.Failed } => this with
             {
                 Lineage = Lineage.Copied(),
                 Server = Server.StartedOnCopy(),
             },
-            (JobSpec.BaseBackup, _) when Operation is { CreatesCluster: true } => this, // what it has left is removed at once
-            (JobSpec.BaseBackup, JobResult.Started failed) => DidNotStart(asPrimary: false, failed.Detail, ended.At)
-                .RepairFailed(ended.At),
-            (JobSpec.BaseBackup, JobResult.Failed) => this with
+
+            // A failed bootstrap is cleaned up immediately, without a backoff.
+            _ when Operation is { CreatesCluster: true } => this,
+            JobResult.Started failed => DidNotStart(asPrimary: false, failed.Detail, ended.At).RepairFailed(ended.At),
+            JobResult.Failed => this with
             {
                 Server = Server.CopyFailed(
                     ended.At,
@@ -29,59 +62,45 @@ public sealed partial record NodeState
                     ended.Settings.LoopWait
                 ),
             },
-            (JobSpec.BaseBackup, _) => RepairFailed(ended.At), // called off
-            (JobSpec.StartPrimary or JobSpec.StartReplica, _) => AfterStart(
-                ended.Job is JobSpec.StartPrimary,
-                ended.Result,
-                ended.At
-            ),
+            _ => RepairFailed(ended.At), // The job was canceled.
+        };
+
+    private NodeState AfterPromotionJob(JobEnded ended) =>
+        (ended.Job, ended.Result) switch
+        {
             (JobSpec.PrePromote, JobResult.Done) => this with { Promotion = Promotion.Came(PromotionStep.Agreed) },
             (JobSpec.PrePromote, JobResult.Cancelled) => this with
             {
                 Promotion = Promotion.Came(PromotionStep.CalledOff),
             },
             (JobSpec.PrePromote, _) => this with { Promotion = Promotion.Came(PromotionStep.Refused) },
+
+            // These two jobs may have pointed the server at another host, so its configuration must be applied again.
             (JobSpec.ReceiveRest, var result) => this with
             {
                 FormerRemote = result is JobResult.Cancelled ? FormerRemote : null,
-                Server = Server.ConfigurationBegun(), // the job may have told it to stream from another host
+                Server = Server.ConfigurationBegun(),
             },
-            (JobSpec.CheckPromotion, _) => this with { Server = Server.ConfigurationBegun() }, // undoes a redirection
-            (JobSpec.Promote, JobResult.Done) => this,
-            (JobSpec.Promote, _) => this with
+            (JobSpec.CheckPromotion, _) => this with { Server = Server.ConfigurationBegun() },
+
+            (JobSpec.Promote, not JobResult.Done) => this with
             {
                 Server = Server.PromotionFailed(),
                 Promotion = Promotion.Came(PromotionStep.Failed),
                 UpkeepDone = UpkeepDone.CheckpointIs(CheckpointState.NotNeeded),
             },
-            (JobSpec.StopForHandOver stop, JobResult.Down) => this with
-            {
-                Server = Server.Stopped(),
-                RequestTried = stop.Request,
-                Lineage = Lineage.InDoubt(),
-                Peers = Peers.Anew(),
-            },
-            (JobSpec.StopForHandOver stop, _) => this with { Server = Server.Stopped(), RequestTried = stop.Request },
-            (JobSpec.CopySlots, JobResult.Done) => this with
-            {
-                Server = Server.Stopped(),
-                UpkeepDone = UpkeepDone.ComparedSlots([]),
-            }, // the next comparison shows what came of it
-            (JobSpec.CopySlots, _) => this with
-            {
-                Server = Server.Stopped().RepairFailed(ended.At),
-                UpkeepDone = UpkeepDone.ComparedSlots([]),
-            },
-            (JobSpec.StopForDemotion, _) => this with { Server = Server.Stopped(), Lineage = Lineage.InDoubt() }, // the remote primary may have gone on without this one
-            (JobSpec.Stop or JobSpec.StopForRestart, _) => this with { Server = Server.Stopped() },
-            (JobSpec.Compare compare, JobResult.Compared compared) => AfterComparison(
-                compare.Leader.Name,
-                compared.Facts,
+            _ => this,
+        };
+
+    private NodeState AfterRepairJob(JobEnded ended) =>
+        (ended.Job, ended.Result) switch
+        {
+            (JobSpec.Compare check, JobResult.Compared result) => AfterComparison(
+                check.Leader.Name,
+                result.Facts,
                 ended.At
             ),
-            (JobSpec.Compare, _) => RepairFailed(ended.At),
-            (JobSpec.Rewind, JobResult.Rewound rewound) => AfterRewind(ended.Settings, rewound.Outcome, ended.At),
-            (JobSpec.Rewind, _) => RepairFailed(ended.At),
+            (JobSpec.Rewind, JobResult.Rewound result) => AfterRewind(ended.Settings, result.Outcome, ended.At),
             (JobSpec.Discard discard, JobResult.Done) => this with
             {
                 Lineage = Lineage.Removed(),
@@ -89,8 +108,7 @@ public sealed partial record NodeState
                 DiscardedUnfinished = discard.Reason == DiscardReason.CreationFailed,
                 VoidClaim = DcsVersion.Absent,
             },
-            (JobSpec.Discard, _) => RepairFailed(ended.At),
-            _ => this,
+            _ => RepairFailed(ended.At),
         };
 
     private NodeState RepairFailed(Instant at) => this with { Server = Server.RepairFailed(at) };
@@ -143,7 +161,7 @@ public sealed partial record NodeState
                 Data = Data.Rewound(),
             },
 
-            // Two words against each other: look again.
+            // The divergence check and pg_rewind disagree, so run the check again.
             RewindOutcome.NotNeeded when Lineage.State == RewindState.Needed => RepairFailed(at) with
             {
                 Lineage = Lineage.InDoubt(),

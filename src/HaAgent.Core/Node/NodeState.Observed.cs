@@ -6,236 +6,262 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <content>What the readings of each turn add, before its decision.</content>
+/// <summary>The state transitions that the readings of an iteration cause before the rules are evaluated.</summary>
 public sealed partial record NodeState
 {
-    /// <param name="v">With this state.</param>
-    private NodeState AfterReadings(NodeView v)
+    /// <summary>Applies all readings. The state of <paramref name="view"/> must be this state.</summary>
+    private NodeState AfterReadings(NodeView view)
     {
-        var state = AfterDirectory(v).AfterServer(v).AfterWal(v).AfterStream(v).AfterStandbys(v).AfterMovement(v);
-        state = state.AfterPause(v with { State = state }).AfterRemote(v);
-        state = state.AfterDcsRollback(v with { State = state });
-        state = state.AfterLockOrigin(v with { State = state });
-        state = state.AfterData(v with { State = state });
-        state = state.AfterPicture(v with { State = state }).AfterClaim(v.Cluster);
+        var state = AfterDirectory(view)
+            .AfterServer(view)
+            .AfterWal(view)
+            .AfterStream(view)
+            .AfterStandbys(view)
+            .AfterMovement(view);
+        state = state.AfterPause(view with { State = state }).AfterRemote(view);
+        state = state.AfterDcsRollback(view with { State = state });
+        state = state.AfterLockOrigin(view with { State = state });
+        state = state.AfterData(view with { State = state });
+        state = state.AfterPicture(view with { State = state }).AfterClaim(view.Cluster);
         state = state with
         {
             Store = state.Store.Seen(
-                isKnown: v.Cluster?.Find(v.Self) is not null,
-                Store.ShortTimes.After(v.Cluster, v.Settings, v.Self, v.At),
-                v.At
+                isKnown: view.Cluster?.Find(view.Self) is not null,
+                Store.ShortTimes.After(view.Cluster, view.Settings, view.Self, view.At),
+                view.At
             ),
         };
-        state = state with
-        {
-            LeavingSince =
-                v.Running()
-                && (
-                    (ShutdownRequested && !v.Settings.Pause)
-                    || Operation is { IsAboutToStop: true }
-                    || !WantedSlots.ToCopy(v).IsEmpty
-                )
-                    ? LeavingSince ?? v.At
-                    : null,
-        };
-        return state.AfterLoss(v with { State = state });
+        state = state with { LeavingSince = IsStopPlanned(view) ? LeavingSince ?? view.At : null };
+        return state.AfterLoss(view with { State = state });
     }
 
-    /// <summary>A restarted agent looks at what it finds, once, before its first turn.</summary>
-    /// <param name="deadline">Left by the last agent of this data directory; null: none.</param>
-    private NodeState AfterAdoption(NodeView v, Instant? deadline)
+    private bool IsStopPlanned(NodeView view)
     {
-        if (!v.Running())
+        var isShuttingDown = ShutdownRequested && !view.Settings.Pause;
+        return view.Running()
+            && (isShuttingDown || Operation is { IsAboutToStop: true } || !WantedSlots.ToCopy(view).IsEmpty);
+    }
+
+    /// <summary>Initializes the state from the server that the agent finds at startup.</summary>
+    /// <param name="view">The first readings.</param>
+    /// <param name="deadline">The lease guard deadline that the previous agent process left behind, or null.</param>
+    private NodeState AfterAdoption(NodeView view, Instant? deadline)
+    {
+        if (!view.Running())
         {
-            // What lies here may have been left behind since, or be the work of a rewind that was cut off.
+            // The cluster may have moved to a new timeline since, or a pg_rewind may have been interrupted.
             return this with
             {
                 Server = Server.FoundStopped(),
-                Lineage = v.Directory() is null ? Lineage.Settled() : Lineage.InDoubt(),
+                Lineage = view.Directory() is null ? Lineage.Settled() : Lineage.InDoubt(),
             };
         }
 
-        // A deadline was left for a primary, or for one that was about to be: a promotion may be under way in a server that looks
-        // like a standby, and takes effect without being told again.
+        // A deadline is left only for a server that was primary or was about to become one. A server that looks like a
+        // standby may therefore still complete its promotion.
         var state = this with
         {
-            Server = Server.FoundRunning(mayBePromoting: deadline is not null && v.Postgres.InRecovery != false),
+            Server = Server.FoundRunning(mayBePromoting: deadline is not null && view.Postgres.InRecovery != false),
         };
-        return (v with { State = state }).MayBeWritable()
-            ? state with
-            {
-                Leadership = Leadership.NotKnown(until: deadline ?? v.At + v.Settings.RetryTimeout),
-            }
-            : state;
+        if (!(view with { State = state }).MayBeWritable())
+        {
+            return state;
+        }
+
+        return state with
+        {
+            Leadership = Leadership.NotKnown(until: deadline ?? view.At + view.Settings.RetryTimeout),
+        };
     }
 
-    /// <summary>Is what lies there what the server ran from?</summary>
-    private NodeState AfterDirectory(NodeView v)
+    /// <summary>
+    /// Detects a data directory that is damaged, or that is not the one that the server last ran from.
+    /// </summary>
+    private NodeState AfterDirectory(NodeView view)
     {
-        var lineage = v.Directory() is { Damaged: true } && !v.Running() ? Lineage.Broken() : Lineage;
-        var identity = v.Directory()?.Identity ?? default;
-        if (v.Postgres.Process is ServerProcess.Running { Pid: var pid })
+        var lineage = view.Directory() is { Damaged: true } && !view.Running() ? Lineage.Broken() : Lineage;
+        var identity = view.Directory()?.Identity ?? default;
+        if (view.Postgres.Process is ServerProcess.Running { Pid: var pid })
         {
             return this with { Server = Server.Runs(pid, identity), Lineage = lineage };
         }
 
-        return identity.IsKnown && Server.Served.Directory.IsKnown && identity != Server.Served.Directory
-            ? this with
-            {
-                Server = Server.Lost(identity, isOwnWork: IsMaking(v)),
-                Lineage = lineage.InDoubt(),
-            }
-            : this with
-            {
-                Lineage = lineage,
-            };
+        if (identity.IsKnown && Server.Served.Directory.IsKnown && identity != Server.Served.Directory)
+        {
+            return this with { Server = Server.Lost(identity, isOwnWork: IsMaking(view)), Lineage = lineage.InDoubt() };
+        }
+
+        return this with
+        {
+            Lineage = lineage,
+        };
     }
 
-    private static bool IsMaking(NodeView v) =>
-        v.Job is { Spec: JobSpec.BaseBackup or JobSpec.Bootstrap or JobSpec.Discard };
+    private static bool IsMaking(NodeView view) =>
+        view.Job is { Spec: JobSpec.BaseBackup or JobSpec.Bootstrap or JobSpec.Discard };
 
-    private NodeState AfterServer(NodeView v)
+    private NodeState AfterServer(NodeView view)
     {
-        if (!v.Running())
+        if (!view.Running())
         {
+            var server = view.Job is null ? Server.PrimaryEnded(view.At, shortLife: view.Settings.Ttl) : Server;
             return this with
             {
-                Server = (v.Job is null ? Server.PrimaryEnded(v.At, shortLife: v.Settings.Ttl) : Server).WentDown(
-                    v.Settings.Reloads
-                ),
+                Server = server.WentDown(view.Settings.Reloads),
                 Promotion = Promotion.NumberMayBeUsed(),
                 UpkeepDone = UpkeepDone.CheckpointIs(CheckpointState.NotNeeded),
 
-                // What lies here the next time was not made by this agent: it may be anybody's history.
-                Lineage = v.Postgres.Directory is DataDirectory.Empty ? Lineage.InDoubt() : Lineage,
+                // If data appears in the empty directory without a job creating it, its history is unknown.
+                Lineage = view.Postgres.Directory is DataDirectory.Empty ? Lineage.InDoubt() : Lineage,
             };
         }
 
-        if (v.IsShuttingDown())
+        if (view.IsShuttingDown())
         {
-            return this; // what it answered before it was down does not say that it is up again
+            return this; // A probe from before the shutdown must not be taken as a sign that the server is up.
         }
 
-        if (v.Sql() is not { } sql)
+        if (view.Sql() is not { } sql)
         {
-            return v.IsStartingUp() ? this with { Server = Server.BeganToStart(v.At) } : this;
+            return view.IsStartingUp() ? this with { Server = Server.BeganToStart(view.At) } : this;
         }
 
         var state = this with { Server = Server.Answers(sql.InRecovery) };
         return sql.InRecovery ? state : state with { Promotion = PromotionState.None, Lineage = Lineage.Settled() };
     }
 
-    private NodeState AfterWal(NodeView v) =>
-        v.Sql() switch
+    /// <summary>Records which timeline the server writes or streams.</summary>
+    private NodeState AfterWal(NodeView view)
+    {
+        switch (view.Sql())
         {
-            { InRecovery: false, Timeline.IsKnown: true } sql => this with { Lineage = Lineage.Writes(sql.Timeline) },
-            { ReplicationState: "streaming" } sql => this with
-            {
-                Lineage = Lineage.Streams(
-                    v.LeaderIsRunningPrimary()
+            case { InRecovery: false, Timeline.IsKnown: true } sql:
+                return this with { Lineage = Lineage.Writes(sql.Timeline) };
+
+            case { ReplicationState: "streaming" } sql:
+                var isOnLeadersTimeline =
+                    view.LeaderIsRunningPrimary()
                     && sql.Timeline.IsKnown
-                    && sql.Timeline == v.Cluster?.LeaderMember?.Timeline
-                        ? (v.LeaderName(), sql.Timeline)
-                        : null
-                ),
-            },
-            null
-                when !v.Running()
-                    && v.Directory() is { HasStandbySignal: false, Unfinished: false, HasBackupLabel: false } directory
-                    && directory.State is not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
-                // The control file speaks of the timeline before until the first checkpoint after a promotion.
-                => this with
+                    && sql.Timeline == view.Cluster?.LeaderMember?.Timeline;
+                return this with
+                {
+                    Lineage = Lineage.Streams(isOnLeadersTimeline ? (view.LeaderName(), sql.Timeline) : null),
+                };
+
+            case null when !view.Running() && view.Directory() is { } directory && WasPrimary(directory):
+                // After a promotion, the control file shows the previous timeline until the first checkpoint.
+                return this with
                 {
                     Lineage = Lineage.Writes(Timeline.Max(Lineage.WroteOn, directory.Checkpoint.Timeline)),
-                },
-            _ => this,
-        };
+                };
 
-    /// <summary>
-    /// Where a stopped standby's history ends is not known before it has replayed what it has: only then can it turn out to have
-    /// left the leader's. Nor does one that streams from nobody know for sure which timeline it is on. So one that does not get to stream
-    /// is looked at again, whatever it says of itself.
-    /// </summary>
-    private NodeState AfterStream(NodeView v)
+            default:
+                return this;
+        }
+    }
+
+    private static bool WasPrimary(DataDirectory.Initialized directory) =>
+        directory
+            is {
+                HasStandbySignal: false,
+                Unfinished: false,
+                HasBackupLabel: false,
+                State: not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
+            };
+
+    /// <summary>Schedules another divergence check for a replica that fails to stream.</summary>
+    /// <remarks>
+    /// A standby can turn out to have diverged only after it has replayed its local WAL. While it is not streaming, the
+    /// timeline that it reports is not reliable either.
+    /// </remarks>
+    private NodeState AfterStream(NodeView view)
     {
-        var isStuck =
-            v.Job is null
-            && v.Sql() is { InRecovery: true } sql
-            && (sql.ReplicationState != "streaming" || IsFedInVain(sql))
-            && v.RunningPrimary() is not null
-            && v.Upstream() is { } source
-            && (source.Name == v.LeaderName() || source.Remote is not null);
-        var offered =
-            v.IsReplica() && v.LeaderIsAnother() && !v.Settings.Tags.NoStream && v.Cluster is { } cluster
-                ? cluster.Status.Optime
-                : Lsn.Unknown;
+        var timeout = view.Settings.LoopWait + view.Settings.RetryTimeout;
+        var shouldStream = view.IsReplica() && view.LeaderIsAnother() && !view.Settings.Tags.NoStream;
+        var leaderLsn = shouldStream && view.Cluster is { } cluster ? cluster.Status.Optime : Lsn.Unknown;
         return this with
         {
-            Lineage = isStuck
-                ? Lineage.GotStuck(
-                    v.At,
-                    v.Sql()?.Replayed ?? default,
-                    patience: v.Settings.LoopWait + v.Settings.RetryTimeout
-                )
+            Lineage = IsReplicationStuck(view)
+                ? Lineage.GotStuck(view.At, view.Sql()?.Replayed ?? Lsn.Unknown, timeout)
                 : Lineage.GotOn(),
-            Starvation = Starvation.After(Starvation, v.At, v.Position(), offered),
+            Starvation = Starvation.After(Starvation, view.At, view.Position(), leaderLsn),
         };
     }
 
-    /// <summary>A remote primary publishes no timeline. So only arriving WAL tells that the server at its address is another one than at the last comparison.</summary>
-    private NodeState AfterMovement(NodeView v)
+    private bool IsReplicationStuck(NodeView view)
+    {
+        if (view.Job is not null || view.Sql() is not { InRecovery: true } sql || view.RunningPrimary() is null)
+        {
+            return false;
+        }
+
+        var followsPrimary =
+            view.Upstream() is { } source && (source.Name == view.LeaderName() || source.Remote is not null);
+        return followsPrimary && (sql.ReplicationState != "streaming" || IsFedInVain(sql));
+    }
+
+    /// <summary>Tracks whether WAL arrives.</summary>
+    /// <remarks>
+    /// A remote primary does not publish its timeline. Arriving WAL is therefore the only sign that the server at its
+    /// address has changed since the last divergence check.
+    /// </remarks>
+    private NodeState AfterMovement(NodeView view)
     {
         var wal =
-            v.Running() && !v.IsPrimary()
-                ? WalMovement.After(Wal, v.Sql()?.AskedAt ?? v.At, v.Position(), v.Settings.LoopWait)
+            view.Running() && !view.IsPrimary()
+                ? WalMovement.After(Wal, view.Sql()?.AskedAt ?? view.At, view.Position(), view.Settings.LoopWait)
                 : null;
+        var hasNewWal = wal is { HasMoved: true } && wal != Wal;
         var followsRemote =
-            v.Settings.Standby is not null
-            && wal is { HasMoved: true }
-            && wal != Wal
-            && v.Sql() is { ReplicationState: "streaming" };
-        var standstill = v.Sql() is { InRecovery: true } sql ? WalStandstill.After(Standstill, sql) : Standstill;
+            view.Settings.Standby is not null && hasNewWal && view.Sql() is { ReplicationState: "streaming" };
+        var standstill = view.Sql() is { InRecovery: true } sql ? WalStandstill.After(Standstill, sql) : Standstill;
         return this with
         {
             Wal = wal,
-            Standstill = v.Running() && !v.IsPrimary() ? standstill : null,
+            Standstill = view.Running() && !view.IsPrimary() ? standstill : null,
             Lineage = followsRemote ? Lineage.Reopened() : Lineage,
         };
     }
 
-    /// <summary>It streams again, and replays nothing of it: PostgreSQL takes WAL of another timeline of the same number, and breaks off each time.</summary>
+    /// <summary>
+    /// Returns whether the replica has reconnected but replays nothing. This happens when the upstream has a different
+    /// timeline with the same ID: PostgreSQL receives its WAL, fails to apply it, and disconnects again.
+    /// </summary>
     private bool IsFedInVain(SqlReading.Answered sql) =>
-        Lineage.NotStreamingSince is not null
-        && !sql.ReplayPaused
-        && sql.Replayed == Lineage.StandsAt
-        && sql.Replayed < sql.LatestEnd;
+        Lineage.NotStreamingSince is not null && !sql.ReplayPaused && IsReplayStalled(sql);
 
-    /// <summary>Who has what of this primary's commits.</summary>
-    private NodeState AfterStandbys(NodeView v) =>
-        v.Sql() switch
+    private bool IsReplayStalled(SqlReading.Answered sql) =>
+        sql.Replayed == Lineage.StandsAt && sql.Replayed < sql.LatestEnd;
+
+    /// <summary>Tracks how much WAL each standby has confirmed.</summary>
+    private NodeState AfterStandbys(NodeView view) =>
+        view.Sql() switch
         {
-            { } sql when v.Settings.Sync.IsOn => this with
+            { } sql when view.Settings.Sync.IsOn => this with
             {
-                Replication = WithDistrusted(Replication.Looked(sql), v, sql),
+                Replication = WithDistrusted(Replication.Looked(sql), view, sql),
             },
-            null when v.Running() => this,
+            null when view.Running() => this,
             _ => this with { Replication = Replication.Forgotten() },
         };
 
-    private StandbyProgress WithDistrusted(StandbyProgress progress, NodeView v, SqlReading.Answered sql)
+    private StandbyProgress WithDistrusted(StandbyProgress progress, NodeView view, SqlReading.Answered sql)
     {
         if (sql.InRecovery)
         {
             return progress;
         }
 
-        var members = ((v.Cluster ?? Store.Last)?.Members ?? []).RemoveAll(member => member.Name == v.Self);
+        var members = ((view.Cluster ?? Store.Last)?.Members ?? []).RemoveAll(member => member.Name == view.Self);
         var names = members.Select(member => member.Name.Value).Concat(progress.InForce.Names);
-        var distrusted = progress.Distrusted.After(sql, names, members, v.Settings);
-        return progress.Distrusts(distrusted, v.Cluster?.Sync, v.Self);
+        var distrusted = progress.Distrusted.After(sql, names, members, view.Settings);
+        return progress.Distrusts(distrusted, view.Cluster?.Sync, view.Self);
     }
 
-    /// <summary>A claim that takes the place of the own void one is another node's, and is left to it.</summary>
+    /// <summary>
+    /// Tracks the initialize key of this node's failed bootstrap. A key with a different version belongs to another
+    /// node and must not be deleted.
+    /// </summary>
     private NodeState AfterClaim(ClusterState? cluster)
     {
         if (!DiscardedUnfinished || cluster is null)
@@ -243,7 +269,8 @@ public sealed partial record NodeState
             return this;
         }
 
-        return cluster.Initialize == "" && (VoidClaim == DcsVersion.Absent || VoidClaim == cluster.InitializeVersion)
+        var isSameKey = VoidClaim == DcsVersion.Absent || VoidClaim == cluster.InitializeVersion;
+        return cluster.Initialize == "" && isSameKey
             ? this with
             {
                 VoidClaim = cluster.InitializeVersion,
@@ -254,119 +281,120 @@ public sealed partial record NodeState
             };
     }
 
-    /// <summary>The cluster follows another one than before, or none any more: what was found out about its history says nothing of that.</summary>
-    private NodeState AfterRemote(NodeView v)
+    /// <summary>
+    /// Handles a change of the remote primary, which invalidates the result of the last divergence check.
+    /// </summary>
+    private NodeState AfterRemote(NodeView view)
     {
-        var remote = v.Remote();
+        var remote = view.Remote();
         if (remote?.ConnUrl == Remote?.ConnUrl)
         {
-            return FormerRemote is not null && (v.LeaderIsRunningPrimary() || v.IsPrimary())
-                ? this with
-                {
-                    FormerRemote = null,
-                }
-                : this;
+            var hasPrimary = view.LeaderIsRunningPrimary() || view.IsPrimary();
+            return FormerRemote is not null && hasPrimary ? this with { FormerRemote = null } : this;
         }
 
         var isDoubtful =
-            v.Directory() is not null
+            view.Directory() is not null
             && (remote is not null || Lineage.State is RewindState.Needed or RewindState.Failed);
         return this with
         {
             Remote = remote,
-            FormerRemote = remote is null && Remote is { HasAddress: true } && !v.IsPrimary() ? Remote : null,
+            FormerRemote = remote is null && Remote is { HasAddress: true } && !view.IsPrimary() ? Remote : null,
             Lineage = isDoubtful ? Lineage.InDoubt() : Lineage,
         };
     }
 
-    private NodeState AfterPause(NodeView v)
+    private NodeState AfterPause(NodeView view)
     {
-        if (v.Paused() == WasPaused)
+        if (view.Paused() == WasPaused)
         {
             return this;
         }
 
-        var state = this with { WasPaused = v.Paused() };
-        if (v.Paused())
+        var state = this with { WasPaused = view.Paused() };
+        if (view.Paused())
         {
             return state;
         }
 
-        if (!v.MayBeWritable())
+        if (!view.MayBeWritable())
         {
             return state with { Lineage = Lineage.InDoubt() };
         }
 
-        return v.HasLease() && v.At < Leadership.Authority.FenceAt
-            ? state
-            : state with
-            {
-                Leadership = Leadership.MayTry(v.At, v.Settings.RetryTimeout),
-            };
+        if (view.HasLease() && view.At < Leadership.Authority.FenceAt)
+        {
+            return state;
+        }
+
+        return state with
+        {
+            Leadership = Leadership.MayTry(view.At, view.Settings.RetryTimeout),
+        };
     }
 
-    private NodeState AfterPicture(NodeView v)
+    private NodeState AfterPicture(NodeView view)
     {
-        if (v.Dcs is not DcsReading.Answered { Cluster: var cluster, AsOf: var asOf })
+        if (view.Dcs is not DcsReading.Answered { Cluster: var cluster, AsOf: var asOf })
         {
             return this;
         }
 
         var state = this with
         {
-            Store = cluster.HasValidInitialize || v.HasLease() ? Store.Joined() : Store,
+            Store = cluster.HasValidInitialize || view.HasLease() ? Store.Joined() : Store,
             Failsafe = Failsafe.Looked(
                 cluster,
-                v.Self,
-                v.Settings.Failsafe,
+                view.Self,
+                view.Settings.Failsafe,
                 asOf,
                 isGivenAway: Store.IsGivenAway(cluster)
             ),
         };
         if (cluster.Leader is null)
         {
-            var store = state.Store.NobodyLeads(cluster, v.Self, v.At, v.Settings.Ttl);
+            var store = state.Store.NobodyLeads(cluster, view.Self, view.At, view.Settings.Ttl);
             return state with { Store = store, Peers = store.Loss == Store.Loss ? Peers : Peers.Anew() };
         }
 
-        state = state with { Store = state.Store.SomebodyLeads(cluster, v.At), Peers = Peers.SomebodyLeads() };
-        var (published, own) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, v.Timeline());
-        return cluster.LeaderName == v.Self || !published.IsKnown || (!own.IsKnown && !IsLongInStarting(v))
-            ? state
-            : state with
-            {
-                Lineage = Lineage.Beside(
-                    cluster.LeaderName,
-                    published,
-                    own,
-                    isPrimary: cluster.LeaderMember is { IsPrimaryByRole: true }
-                ),
-            };
+        state = state with { Store = state.Store.SomebodyLeads(cluster, view.At), Peers = Peers.SomebodyLeads() };
+        var (published, own) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, view.Timeline());
+        var canCompare = published.IsKnown && (own.IsKnown || IsLongInStarting(view));
+        if (cluster.LeaderName == view.Self || !canCompare)
+        {
+            return state;
+        }
+
+        var isPrimary = cluster.LeaderMember is { IsPrimaryByRole: true };
+        return state with { Lineage = Lineage.Beside(cluster.LeaderName, published, own, isPrimary) };
     }
 
     /// <summary>
-    /// A standby that takes no connections after a while may be short of WAL that its leader never had. That is asked of its control
-    /// file, and disturbs nothing if it only has much to replay.
+    /// A standby that does not accept connections after this time may be waiting for WAL that its leader never had. The
+    /// divergence check reads only its control file, so it does no harm if the standby just has a lot of WAL to replay.
     /// </summary>
-    private static bool IsLongInStarting(NodeView v) =>
-        v.IsStartingStandby()
-        && v.State.Server.StartingSince is { } since
-        && v.At >= since + v.Settings.LoopWait + v.Settings.RetryTimeout;
+    private static bool IsLongInStarting(NodeView view) =>
+        view.IsStartingStandby()
+        && view.State.Server.StartingSince is { } since
+        && view.At >= since + view.Settings.LoopWait + view.Settings.RetryTimeout;
 
-    /// <summary>Rights that the picture, the clock or the end of the server took away.</summary>
-    private NodeState AfterLoss(NodeView v)
+    /// <summary>
+    /// Removes the write authority if the guard has fired, or if the server is not writable and the authority is no
+    /// longer valid.
+    /// </summary>
+    private NodeState AfterLoss(NodeView view)
     {
-        // Whatever the store says: the server it was said of has been ended (S1). Ended where it stood: what it wrote last may be nobody else's.
-        var state = v.Guard.Fired ? WithoutRight() with { Lineage = Lineage.InDoubtUnlessKnown() } : this;
-        if (v.MayBeWritable())
+        // The guard has killed the server, regardless of what the DCS shows. Its last WAL may not have been replicated.
+        var state = view.Guard.Fired ? WithoutRight() with { Lineage = Lineage.InDoubtUnlessKnown() } : this;
+        if (view.MayBeWritable())
         {
             return state;
         }
 
         var isLost = state.Leadership.Authority switch
         {
-            NodeAuthority.Lease lease => lease.HasRunOut(v.At) || v.LeaderIsAnother() || v.Unlocked(),
-            NodeAuthority.Provisional or NodeAuthority.Consent => true, // it was said of a server that ran
+            NodeAuthority.Lease lease => lease.HasRunOut(view.At) || view.LeaderIsAnother() || view.Unlocked(),
+            NodeAuthority.Provisional or NodeAuthority.Consent => true, // Both apply only to a running primary.
             _ => false,
         };
         return isLost ? state.WithoutRight() : state;

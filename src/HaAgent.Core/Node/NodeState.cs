@@ -8,8 +8,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What a node knows besides its last readings. Only <see cref="After"/> changes it.</summary>
-/// <remarks>Each room owns its part: nobody else can write to it.</remarks>
+/// <summary>
+/// What a node remembers between iterations of the HA loop. It is immutable; <see cref="After"/> returns the state
+/// after an event.
+/// </summary>
 public sealed partial record NodeState
 {
     public StoreState Store { get; private init; } = new();
@@ -21,53 +23,66 @@ public sealed partial record NodeState
     public FailsafeState Failsafe { get; private init; } = new();
     public PromotionState Promotion { get; private init; } = new();
 
-    /// <summary>Null where this node has no replica, or one that has never told its position.</summary>
+    /// <summary>
+    /// Whether WAL is arriving. Null unless the local server is a replica that has reported its position.
+    /// </summary>
     public WalMovement? Wal { get; private init; }
 
-    /// <summary>Null unless the local server is a replica that has answered a probe.</summary>
+    /// <summary>
+    /// Since when the WAL position has not changed. Null unless the local server is a replica that has responded to a
+    /// probe.
+    /// </summary>
     public WalStandstill? Standstill { get; private init; }
 
-    /// <summary>Null unless this is a replica that should stream, and lacks WAL.</summary>
+    /// <summary>Null unless the local server is a replica that should be streaming but is missing WAL.</summary>
     public Starvation? Starvation { get; private init; }
 
     public PeerSurvey Peers { get; private init; } = new();
     public StandbyProgress Replication { get; private init; } = StandbyProgress.None;
     public UpkeepState UpkeepDone { get; private init; } = new();
 
-    /// <summary>Work of several steps that is under way; null: none is.</summary>
+    /// <summary>The multi-step operation in progress, or null.</summary>
     public Operation? Operation { get; private init; }
 
-    /// <summary>The last one that came to an end of its own.</summary>
+    /// <summary>The last operation that finished with a result.</summary>
     public Operation? EndedOperation { get; private init; }
 
-    /// <summary>The request that a hand-over was tried for; still there afterwards, it is not tried again.</summary>
+    /// <summary>
+    /// The version of the request for which a switchover was last attempted. The same request is not attempted twice.
+    /// </summary>
     public DcsVersion RequestTried { get; private init; }
 
-    /// <summary>This agent discarded a data directory that it had begun to make itself: its claim to found the cluster is void.</summary>
+    /// <summary>
+    /// Whether this agent has removed a data directory that it failed to create, so that its initialize key is
+    /// obsolete.
+    /// </summary>
     public bool DiscardedUnfinished { get; private init; }
 
-    /// <summary>That claim, as it was first seen afterwards; <see cref="DcsVersion.Absent"/>: not seen yet.</summary>
+    /// <summary>
+    /// The version of that obsolete initialize key, or <see cref="DcsVersion.Absent"/> if it has not been read yet.
+    /// </summary>
     public DcsVersion VoidClaim { get; private init; }
 
-    /// <summary>A restart at a later time; null: none is scheduled.</summary>
+    /// <summary>The scheduled restart, or null.</summary>
     public ScheduledRestart? ScheduledRestart { get; private init; }
 
     public bool WasPaused { get; private init; }
 
-    /// <summary>The remote primary, when this is a standby cluster; null: it is none.</summary>
+    /// <summary>The remote primary, or null if this is not a standby cluster.</summary>
     public Upstream? Remote { get; private init; }
 
     /// <summary>
-    /// Whom this cluster has followed until now. It may have stopped a moment ago, with commits that have not come here. Null: there is nothing to ask it for.
+    /// The remote primary of a cluster that has just stopped being a standby cluster. It may have commits that have not
+    /// arrived yet. Null if there is nothing left to receive.
     /// </summary>
     public Upstream? FormerRemote { get; private init; }
 
-    /// <summary>SIGTERM or SIGINT was received, or the agent gives up.</summary>
+    /// <summary>Whether SIGTERM or SIGINT has been received, or the agent has decided to exit.</summary>
     public bool ShutdownRequested { get; private init; }
 
-    /// <summary>Since when somebody wants this server to stop, and it still runs; null: nobody does.</summary>
+    /// <summary>Since when a stop of the running server has been planned, or null if none is.</summary>
     public Instant? LeavingSince { get; private init; }
 
-    /// <summary>Another agent uses this node's name, and answers.</summary>
+    /// <summary>Whether another running agent uses this node's name.</summary>
     public bool NameIsTaken { get; private init; }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
@@ -6,10 +7,12 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Everything the REST API answers from: published by the loop after each turn, immutable, complete.</summary>
+/// <summary>
+/// The immutable snapshot from which the REST API responds. The HA loop publishes one after each iteration.
+/// </summary>
 /// <remarks>
-/// Answers are this object <em>and the clock</em>: <see cref="LeaderUntil"/> and <see cref="ValidUntil"/> are compared at the
-/// moment of the request, so an agent whose loop hangs stops claiming anything by itself.
+/// <see cref="LeaderUntil"/> and <see cref="ValidUntil"/> are compared with the clock at the time of each request, so
+/// an agent whose loop hangs stops reporting itself as healthy or as the leader.
 /// </remarks>
 public sealed record NodeStatus
 {
@@ -17,13 +20,16 @@ public sealed record NodeStatus
     public required string Scope { get; init; }
     public required Instant PublishedAt { get; init; }
 
-    /// <summary>Health answers turn 503 when the clock has passed this: the loop no longer speaks for the node.</summary>
+    /// <summary>When this status becomes stale. Health checks return 503 from then on.</summary>
     public required Instant ValidUntil { get; init; }
 
-    /// <summary>This node is the leader until then; in the past when it is not. Under pause without a deadline: <see cref="Instant.Never"/>.</summary>
+    /// <summary>
+    /// Until when this node is the leader. The value is in the past for other nodes, and <see cref="Instant.Never"/>
+    /// for the leader during a pause.
+    /// </summary>
     public required Instant LeaderUntil { get; init; }
 
-    /// <summary>When the next cycle is planned; for <c>/liveness</c>.</summary>
+    /// <summary>When the next cycle is due. <c>/liveness</c> uses this.</summary>
     public required Instant NextRun { get; init; }
 
     public required PostgresState State { get; init; }
@@ -31,87 +37,105 @@ public sealed record NodeStatus
     public required PostgresReading Postgres { get; init; }
     public required HaSettings Settings { get; init; }
 
-    /// <summary>This primary goes on by the members' word, or this node has given its own to one.</summary>
+    /// <summary>Whether this primary is running on failsafe acknowledgements, or this node has given one.</summary>
     public bool IsFailsafeActive { get; init; }
 
-    /// <summary>Its position is left out of answers: it will not lead with it, and nobody is to wait for it.</summary>
+    /// <summary>
+    /// Whether REST responses omit the WAL position, so that other candidates do not yield to a node that will not
+    /// lead.
+    /// </summary>
     public bool WithholdsPosition { get; init; }
 
     /// <summary>The timeline of the last leader that this node knows of, even if the DCS has lost it.</summary>
     public Timeline ClusterTimeline { get; init; }
 
-    /// <summary>It was a primary, another member leads now, and it may hold rows that the leader does not have. Checks for a replica answer 503.</summary>
+    /// <summary>
+    /// Whether replica health checks return 503 because this former primary may have rows that the new leader lacks.
+    /// </summary>
     public bool RefusesReaders { get; init; }
 
-    /// <summary>Synchronous replication is strict, and no standby is left to confirm a commit: clients wait.</summary>
+    /// <summary>
+    /// Whether commits are blocked because <c>synchronous_mode_strict</c> is on and no standby is available.
+    /// </summary>
     public bool AreCommitsDelayed { get; init; }
 
-    /// <summary>What the store says; null while it is silent. Whatever is told of leadership rests on this alone.</summary>
+    /// <summary>
+    /// The current DCS snapshot, or null while the DCS is unavailable. Statements about leadership use only this one.
+    /// </summary>
     public ClusterState? Cluster { get; init; }
 
-    /// <summary>What the store said last, however long ago; null when it has never answered.</summary>
+    /// <summary>The last DCS snapshot regardless of its age, or null if the DCS has never responded.</summary>
     public ClusterState? LastCluster { get; init; }
 
-    /// <summary>Until then <see cref="LastCluster"/> is no older than <c>ttl</c>.</summary>
+    /// <summary>When <see cref="LastCluster"/> becomes older than <c>ttl</c>.</summary>
     public Instant LastClusterUntil { get; init; }
 
-    /// <summary>What the running server last said of its replication, also while it does not answer; null: nothing, or it does not replicate.</summary>
+    /// <summary>
+    /// The last replication state that the running server reported, kept while it does not respond. Null if it is
+    /// unknown or the server does not replicate.
+    /// </summary>
     public string? LastReplicationState { get; init; }
 
-    /// <summary>When the store last answered a full read; null: never.</summary>
+    /// <summary>When the DCS was last read successfully, or null if never.</summary>
     public DateTimeOffset? DcsLastSeen { get; init; }
 
-    public System.Collections.Immutable.ImmutableArray<Server.PendingParameter> PendingRestart { get; init; } = [];
+    public ImmutableArray<PendingParameter> PendingRestart { get; init; } = [];
 
-    /// <summary>A restart at a later time; null: none is scheduled.</summary>
-    public Node.ScheduledRestart? ScheduledRestart { get; init; }
+    /// <summary>The scheduled restart, or null.</summary>
+    public ScheduledRestart? ScheduledRestart { get; init; }
 
     /// <summary>The last decision, with its reason.</summary>
     public required Decision Decision { get; init; }
 
-    /// <summary>Why this node must not lead until somebody does something about it, as a sentence; null: it may.</summary>
+    /// <summary>
+    /// A message that explains why this node cannot become leader until an operator intervenes, or null.
+    /// </summary>
     public string? MayNotLead { get; init; }
 
-    /// <summary>What this node cannot mend by itself, or has failed to so far, as a sentence; null: nothing.</summary>
+    /// <summary>A message about a problem that the agent cannot fix or has not fixed yet, or null.</summary>
     public string? Trouble { get; init; }
 
-    /// <summary>The rule that made it, and the operator's sentence.</summary>
+    /// <summary>The id of the rule that made the last decision.</summary>
     public string RuleId { get; init; } = "";
+
+    /// <summary>The reason for the last decision, as it appears in the log.</summary>
     public string ReasonText { get; init; } = "";
 
-    /// <summary>The job that runs, as its label; null when none does.</summary>
+    /// <summary>The label of the running job, or null.</summary>
     public string? Job { get; init; }
 
-    /// <summary>How late due renewals of the lease were sent since the agent started.</summary>
+    /// <summary>How long after their due time the lease renewals were sent, since the agent started.</summary>
     public DelayHistogram RenewalDelays { get; init; } = DelayHistogram.Empty;
 
-    /// <summary>How long it took the loop to know what came of a renewal that it had sent.</summary>
+    /// <summary>The time from sending each lease renewal until the loop had its result.</summary>
     public DelayHistogram RenewalAnswers { get; init; } = DelayHistogram.Empty;
 
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
-    /// <summary>What the loop has counted and measured since the agent started.</summary>
     public LoopFigures Figures { get; init; } = LoopFigures.None;
 
     public bool IsPaused => Settings.Pause;
 
     public bool IsLeader(Instant at) => at < LeaderUntil;
 
-    /// <summary>What the store says, or said no longer than <c>ttl</c> ago: good enough for readers. Null: nothing is known.</summary>
+    /// <summary>
+    /// Returns a DCS snapshot that is at most <c>ttl</c> old, which is recent enough to route read-only clients.
+    /// Returns null if there is none.
+    /// </summary>
     public ClusterState? ClusterAt(Instant at) => Cluster ?? (at < LastClusterUntil ? LastCluster : null);
 
     public bool IsStale(Instant at) => at >= ValidUntil;
 }
 
-/// <summary>The one reference that the loop replaces and everybody else reads.</summary>
+/// <summary>Holds the latest <see cref="NodeStatus"/>. The HA loop replaces it, and any thread may read it.</summary>
 public sealed class StatusBoard
 {
     private volatile NodeStatus? _latest;
 
-    /// <summary>Null until the first turn has ended.</summary>
+    /// <summary>Null until the first iteration has finished.</summary>
     public NodeStatus? Latest => _latest;
 
-    /// <summary>Raised on the publisher's thread; handlers must be quick and must not throw.</summary>
+    /// <summary>Raised on the publishing thread. Handlers must return quickly and must not throw.</summary>
     public event Action<NodeStatus>? Published;
 
     public void Publish(NodeStatus status)

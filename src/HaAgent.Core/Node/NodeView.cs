@@ -7,8 +7,18 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Everything one node knows at one moment. The only input of a decision.</summary>
-/// <param name="Dice">A fresh random number, for choices where any is as good: so the decision stays a function of the view.</param>
+/// <summary>Everything that a node knows at one instant. It is the only input of the rules.</summary>
+/// <param name="Self">This node's member name.</param>
+/// <param name="At">The current instant on the monotonic clock.</param>
+/// <param name="Dcs">The latest reading of the DCS.</param>
+/// <param name="Postgres">The latest reading of the local server.</param>
+/// <param name="Settings">The settings in effect.</param>
+/// <param name="State">What the node remembers from earlier iterations.</param>
+/// <param name="Job">The running job, or null.</param>
+/// <param name="Requests">The unfinished REST requests, oldest first.</param>
+/// <param name="Dice">
+/// A non-negative random number for arbitrary choices, so that the rules remain pure functions.
+/// </param>
 public sealed record NodeView(
     NodeName Self,
     Instant At,
@@ -21,29 +31,34 @@ public sealed record NodeView(
     int Dice
 )
 {
-    /// <summary>A tick is due whose upkeep was not begun yet: positions are published once for each.</summary>
+    /// <summary>
+    /// Whether a <c>loop_wait</c> interval has elapsed whose housekeeping has not started yet. Positions are published
+    /// once per interval.
+    /// </summary>
     public bool IsTick { get; init; }
 
-    /// <summary>The wall clock: for schedules, and for nothing that safety depends on.</summary>
+    /// <summary>The wall-clock time. It is used for schedules and never for safety deadlines.</summary>
     public DateTimeOffset Utc { get; init; }
 
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
-    /// <summary>What this node may do at this moment: under pause the operator's word, else what the loop remembers.</summary>
+    /// <summary>
+    /// The current write authority. During a pause it has no deadline, because the operator is in control.
+    /// </summary>
     public NodeAuthority Authority =>
         Settings.Pause && State.Leadership.Authority is not NodeAuthority.Bootstrap
             ? new NodeAuthority.Pause()
             : State.Leadership.Authority;
 
-    /// <summary>Null while the store is silent.</summary>
+    /// <summary>The DCS snapshot, or null while the DCS is unavailable.</summary>
     public ClusterState? Cluster => (Dcs as DcsReading.Answered)?.Cluster;
 }
 
-/// <summary>An operator's request as decisions see it.</summary>
+/// <summary>A request from the REST API as the rules see it.</summary>
 public sealed record RequestView(long Id, OperatorRequest Request, Instant AskedAt, bool Admitted);
 
-/// <summary>A job as decisions see it. At most one runs; its end is an event.</summary>
-/// <param name="Permit">A destructive phase waits for this permit; null when none is asked.</param>
+/// <summary>The running job as the rules see it. At most one job runs at a time.</summary>
+/// <param name="Permit">The permission that the job is waiting for before a destructive step, or null.</param>
 public sealed record JobView(
     long Id,
     Server.JobSpec Spec,

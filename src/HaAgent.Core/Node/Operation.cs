@@ -2,38 +2,45 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Work of several steps that this node is at. There is never a second one beside it.</summary>
-/// <remarks>What is here is all that the rest of a node asks of any of them. Each one is a file of the room <c>Operations</c>.</remarks>
+/// <summary>
+/// A procedure that takes several decisions, such as a switchover or a restart. A node runs at most one at a time.
+/// </summary>
 public abstract record Operation
 {
-    /// <summary>As tools know it: part of the answer to a request that it is in the way of.</summary>
+    /// <summary>The name in the "already in progress" response to a conflicting request.</summary>
     public abstract string Label { get; }
 
-    /// <summary>It has ended. The state keeps it as the last one that did.</summary>
+    /// <summary>
+    /// Whether the operation has finished. It is then kept in <see cref="NodeState.EndedOperation"/>.
+    /// </summary>
     public virtual bool IsOver => false;
 
-    /// <summary>An operator has this very server worked on: what failed here before does not hold it up.</summary>
+    /// <summary>
+    /// Whether an operator has requested this operation for the local server, which resets the backoff after earlier
+    /// failures.
+    /// </summary>
     public virtual bool IsAskedFor => false;
 
-    /// <summary>It will stop the server that runs here, as soon as nothing speaks against it.</summary>
+    /// <summary>Whether the operation will stop the local server as soon as it can.</summary>
     public virtual bool IsAboutToStop => false;
 
-    /// <summary>It will replace the data directory.</summary>
+    /// <summary>Whether the operation will replace the data directory.</summary>
     public virtual bool ReplacesData => false;
 
-    /// <summary>No cluster exists yet but the one that is being made here.</summary>
+    /// <summary>Whether the operation bootstraps a new cluster.</summary>
     public virtual bool CreatesCluster => false;
 
-    /// <summary>Since when the server here is shut down in order, and can write no more; null: it is not, as far as this operation knows.</summary>
+    /// <summary>When the server completed a clean shutdown for this operation, or null if it has not.</summary>
     public virtual Instant? DownSince => null;
 
-    /// <summary>What it has the others see of the server here; null: what is seen of it.</summary>
-    public virtual PostgresState? StateToShow(NodeView v) => null;
+    /// <summary>Returns the state to publish during the operation, or null to publish the observed state.</summary>
+    public virtual PostgresState? StateToShow(NodeView view) => null;
 
-    /// <summary>The same for its role.</summary>
-    public virtual PostgresRole? RoleToShow(NodeView v) => null;
+    /// <summary>Returns the role to publish during the operation, or null to publish the observed role.</summary>
+    public virtual PostgresRole? RoleToShow(NodeView view) => null;
 
-    /// <summary>What has become of it after something happened; null: nothing is left of it.</summary>
-    /// <param name="state">What the node knows after that, but for this operation.</param>
+    /// <summary>Returns the operation after an event, or null if it has ended without a result to keep.</summary>
+    /// <param name="happened">The event.</param>
+    /// <param name="state">The node's state after the event, except for this operation.</param>
     internal abstract Operation? After(NodeEvent happened, NodeState state);
 }

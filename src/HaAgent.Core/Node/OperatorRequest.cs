@@ -4,14 +4,16 @@ using HaAgent.Core.Pump;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What an operator asks of this node: a value that the core judges.</summary>
+/// <summary>A request from the REST API or a signal. The rules admit or reject it.</summary>
 public abstract record OperatorRequest
 {
     private OperatorRequest() { }
 
-    /// <summary>POST /switchover, or /failover with a leader named. Empty names: not given.</summary>
-    /// <param name="At">Null: now.</param>
-    /// <param name="AllowSlotLoss">Accept a candidate without copies of the permanent logical slots.</param>
+    /// <summary>
+    /// <c>POST /switchover</c>, or <c>POST /failover</c> with a leader. A name that was not given is empty.
+    /// </summary>
+    /// <param name="At">The scheduled time, or null for an immediate switchover.</param>
+    /// <param name="AllowSlotLoss">Whether to accept a candidate without copies of the permanent logical slots.</param>
     public sealed record Switchover(
         NodeName Leader,
         NodeName Candidate,
@@ -22,25 +24,27 @@ public abstract record OperatorRequest
     /// <summary>POST /failover to a candidate.</summary>
     public sealed record Failover(NodeName Candidate) : OperatorRequest;
 
-    /// <summary>POST /restart.</summary>
-    /// <param name="Timeout">How long the start may take; null: <c>primary_start_timeout</c>.</param>
+    /// <summary><c>POST /restart</c>.</summary>
+    /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
     public sealed record Restart(RestartFilter Filter, TimeSpan? Timeout) : OperatorRequest;
 
     /// <summary>POST /restart with a schedule.</summary>
     public sealed record ScheduleRestart(ScheduledRestart Plan) : OperatorRequest;
 
-    /// <summary>DELETE /restart: forget the scheduled one.</summary>
+    /// <summary><c>DELETE /restart</c>: cancel the scheduled restart.</summary>
     public sealed record CancelRestart : OperatorRequest;
 
-    /// <summary>POST /reinitialize.</summary>
-    /// <param name="Force">Call off what runs, if it may be called off.</param>
-    /// <param name="FromLeader">Copy from the leader and from nobody else.</param>
+    /// <summary><c>POST /reinitialize</c>.</summary>
+    /// <param name="Force">Whether to cancel a running job if it can be canceled.</param>
+    /// <param name="FromLeader">Whether to take the base backup from the leader only.</param>
     public sealed record Reinitialize(bool Force, bool FromLeader) : OperatorRequest;
 
-    /// <summary>POST /failsafe: a leader without the store asks this node to lead nowhere for so long.</summary>
+    /// <summary>
+    /// <c>POST /failsafe</c>: a leader without DCS access asks this node not to become leader for the given time.
+    /// </summary>
     public sealed record Promise(NodeName To, TimeSpan For) : OperatorRequest
     {
-        /// <summary>Where the leader's slots stand, by name; empty: it does not say.</summary>
+        /// <summary>The positions of the leader's slots by slot name. Empty if the leader sent none.</summary>
         public ImmutableDictionary<string, Lsn> Slots { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
     }
 
@@ -51,7 +55,9 @@ public abstract record OperatorRequest
     public sealed record Reload : OperatorRequest;
 }
 
-/// <summary>How the core answered a request, in order: one admission or refusal, and for an admitted one its end.</summary>
+/// <summary>
+/// The status of a request. It is first admitted or rejected, and an admitted request later finishes.
+/// </summary>
 public abstract record TicketState
 {
     private TicketState() { }
@@ -60,18 +66,23 @@ public abstract record TicketState
 
     public sealed record Admitted : TicketState;
 
-    /// <param name="Code">HTTP status of the refusal, e.g. 412.</param>
-    /// <param name="Text">The sentence, exactly as tools know it.</param>
+    /// <summary>The request was rejected.</summary>
+    /// <param name="Code">The HTTP status, such as 412.</param>
+    /// <param name="Text">The response text, which is Patroni's where Patroni has one.</param>
     public sealed record Refused(int Code, string Text) : TicketState;
 
-    /// <summary>Nobody had judged it, and nobody will.</summary>
+    /// <summary>The client gave up before the request was evaluated, so it will not be carried out.</summary>
     public sealed record Withdrawn : TicketState;
 
-    /// <param name="Code">HTTP status of the outcome, e.g. 200.</param>
+    /// <summary>The request has been carried out, successfully or not.</summary>
+    /// <param name="Code">The HTTP status, such as 200.</param>
+    /// <param name="Text">The response text.</param>
     public sealed record Finished(int Code, string Text) : TicketState;
 }
 
-/// <summary>The claim check of one request. Completed by the loop; awaited by the handler with its own deadline.</summary>
+/// <summary>
+/// A queued request. The HA loop completes its tasks, and the REST handler awaits them with its own timeout.
+/// </summary>
 public sealed class Ticket(long id, OperatorRequest request, Instant askedAt)
 {
     private readonly TaskCompletionSource<TicketState> _judged = new(
@@ -93,11 +104,12 @@ public sealed class Ticket(long id, OperatorRequest request, Instant askedAt)
 
     public bool IsAdmitted => _judged.Task is { IsCompletedSuccessfully: true, Result: TicketState.Admitted };
 
-    /// <returns>False: it was withdrawn meanwhile, and must not be carried out.</returns>
+    /// <summary>Marks the request as admitted.</summary>
+    /// <returns>False if it has been withdrawn and must not be carried out.</returns>
     internal bool Admit() => _judged.TrySetResult(new TicketState.Admitted());
 
-    /// <summary>Whoever asked waits no longer for the loop to look at it.</summary>
-    /// <returns>False: the loop has judged it, and the answer is there.</returns>
+    /// <summary>Withdraws the request because the client no longer waits.</summary>
+    /// <returns>False if the HA loop has already admitted or rejected it.</returns>
     public bool Withdraw()
     {
         var withdrawn = new TicketState.Withdrawn();
@@ -117,7 +129,9 @@ public sealed class Ticket(long id, OperatorRequest request, Instant askedAt)
         _finished.TrySetResult(new TicketState.Finished(code, text));
     }
 
-    /// <summary>Runs work for this request. If it throws, the client gets status 500 and the agent goes on.</summary>
+    /// <summary>
+    /// Runs work for this request. If the work throws, the client gets status 500 and the agent continues.
+    /// </summary>
     internal async Task FailOnExceptionAsync(FaultBarrier faults, Func<Task> work)
     {
         if (!await faults.RunAsync($"a request ({Request.GetType().Name})", work))
@@ -127,32 +141,33 @@ public sealed class Ticket(long id, OperatorRequest request, Instant askedAt)
     }
 }
 
-/// <summary>The bounded mailbox between request handlers and the loop.</summary>
+/// <summary>The bounded, thread-safe queue of requests from the REST handlers to the HA loop.</summary>
 public sealed class Mailbox(TimeProvider clock)
 {
-    /// <summary>More than this many unanswered requests are refused at the door.</summary>
+    /// <summary>The maximum number of unfinished requests.</summary>
     public const int Capacity = 16;
 
     private readonly Lock _gate = new();
     private readonly List<Ticket> _open = [];
     private long _lastId;
 
-    /// <summary>Raised on the caller's thread after a request was left.</summary>
+    /// <summary>Raised on the caller's thread after a request has been queued.</summary>
     public event Action? Posted;
 
-    /// <returns>The ticket; null when the box is full.</returns>
+    /// <summary>Queues a request.</summary>
+    /// <returns>The pending request, or null if the queue is full.</returns>
     public Ticket? Post(OperatorRequest request)
     {
         Ticket ticket;
         lock (_gate)
         {
-            _open.RemoveAll(t => t.Finished.IsCompleted);
+            _open.RemoveAll(pending => pending.Finished.IsCompleted);
             if (_open.Count >= Capacity)
             {
                 return null;
             }
 
-            ticket = new(++_lastId, request, Instant.Now(clock));
+            ticket = new Ticket(++_lastId, request, Instant.Now(clock));
             _open.Add(ticket);
         }
 
@@ -160,12 +175,12 @@ public sealed class Mailbox(TimeProvider clock)
         return ticket;
     }
 
-    /// <summary>Requests not finished yet, oldest first.</summary>
+    /// <summary>Returns the unfinished requests, oldest first.</summary>
     internal Ticket[] Open()
     {
         lock (_gate)
         {
-            _open.RemoveAll(t => t.Finished.IsCompleted);
+            _open.RemoveAll(pending => pending.Finished.IsCompleted);
             return [.. _open];
         }
     }

@@ -3,93 +3,127 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>State and role as the member key, the REST API and the metrics tell them. Pure.</summary>
+/// <summary>Derives the state and the role that the member key, the REST API and the metrics report.</summary>
 public static class PublishedState
 {
-    public static PostgresState State(NodeView v)
+    public static PostgresState State(NodeView view)
     {
-        if (v.State.Operation?.StateToShow(v) is { } shown)
+        if (view.State.Operation?.StateToShow(view) is { } shown)
         {
             return shown;
         }
 
-        if (v.Job is { } job)
+        if (view.Job is { } job)
         {
             switch (job.Spec)
             {
-                case JobSpec.Bootstrap when !v.Running():
+                case JobSpec.Bootstrap when !view.Running():
                     return PostgresState.InitializingNewCluster;
-                case JobSpec.BaseBackup when !v.Running():
+                case JobSpec.BaseBackup when !view.Running():
                     return PostgresState.CreatingReplica;
-                case JobSpec.StartReplica when v.HasLeftHistory() || MayHoldLostRows(v):
+                case JobSpec.StartReplica when view.HasLeftHistory() || MayHoldLostRows(view):
                     return PostgresState.Starting;
                 case JobSpec.Bootstrap or JobSpec.BaseBackup or JobSpec.StartPrimary or JobSpec.StartReplica:
-                    return v.Sql() is null ? PostgresState.Starting : PostgresState.Running;
+                    return view.Sql() is null ? PostgresState.Starting : PostgresState.Running;
                 case JobSpec.StopForHandOver { } when job.Phase == "stopping":
                 case JobSpec.Stop or JobSpec.CopySlots:
                     return PostgresState.Stopping;
             }
         }
 
-        return v.Running() ? WhileRunning(v) : WhileStopped(v);
+        return view.Running() ? WhileRunning(view) : WhileStopped(view);
     }
 
-    public static PostgresRole Role(NodeView v)
+    public static PostgresRole Role(NodeView view)
     {
-        if (v.Postgres.Directory is DataDirectory.Empty or DataDirectory.Foreign)
+        if (view.Postgres.Directory is DataDirectory.Empty or DataDirectory.Foreign)
         {
-            return v.Sql() is { InRecovery: false } ? PostgresRole.Primary : PostgresRole.Uninitialized;
+            return view.Sql() is { InRecovery: false } ? PostgresRole.Primary : PostgresRole.Uninitialized;
         }
 
-        if (v.State.Operation?.RoleToShow(v) is { } shown)
+        if (view.State.Operation?.RoleToShow(view) is { } shown)
         {
             return shown;
         }
 
-        if (!v.Running())
+        if (!view.Running())
         {
-            return v.Directory() is { HasStandbySignal: true } ? PostgresRole.Replica
-                : v.HasLease() && !v.LeadsStandbyCluster() ? PostgresRole.Primary
-                : PostgresRole.Demoted;
+            return GetRoleWhileStopped(view);
         }
 
-        return v.Sql() switch
+        return view.Sql() switch
         {
             { InRecovery: false } => PostgresRole.Primary,
-            { } when v.State.Server.IsPromotionIssued => PostgresRole.Promoted,
-            { } => v.LeadsStandbyCluster() ? PostgresRole.StandbyLeader : PostgresRole.Replica,
-            null => v.State.Server.Role == LocalRole.Primary ? PostgresRole.Primary : PostgresRole.Replica,
+            { } when view.State.Server.IsPromotionIssued => PostgresRole.Promoted,
+            { } => view.LeadsStandbyCluster() ? PostgresRole.StandbyLeader : PostgresRole.Replica,
+            null => view.State.Server.Role == LocalRole.Primary ? PostgresRole.Primary : PostgresRole.Replica,
         };
     }
 
-    private static PostgresState WhileRunning(NodeView v) =>
-        v.State.Server.IsBeingFenced || v.State.Operation?.DownSince is not null ? PostgresState.Stopping
-        : v.IsStartingUp() || (v.Sql() is null && !v.State.Server.HasAnswered) ? PostgresState.Starting
-        : v.IsReplica() && v.HasLeftHistory() ? PostgresState.Diverged
-        : v.IsReplica() && MayHoldLostRows(v) ? PostgresState.Starting
-        : PostgresState.Running;
+    private static PostgresRole GetRoleWhileStopped(NodeView view)
+    {
+        if (view.Directory() is { HasStandbySignal: true })
+        {
+            return PostgresRole.Replica;
+        }
 
-    /// <summary>A former primary gets no readers before it streams from its successor, or was compared with it.</summary>
-    internal static bool MayHoldLostRows(NodeView v) => IsUncheckedFormerPrimary(v) && v.LeaderIsRunningPrimary();
+        return view.HasLease() && !view.LeadsStandbyCluster() ? PostgresRole.Primary : PostgresRole.Demoted;
+    }
 
-    /// <summary>The same holds as soon as the successor has the leader key, because it takes writes before it has published that.</summary>
-    /// <remarks>The state stays <c>running</c> during this time. The successor may still fail, and then the others must count on this server.</remarks>
-    internal static bool RefusesReaders(NodeView v) =>
-        IsUncheckedFormerPrimary(v) && v.LeaderIsAnother() && v.Remote() is null;
+    private static PostgresState WhileRunning(NodeView view)
+    {
+        if (view.State.Server.IsBeingFenced || view.State.Operation?.DownSince is not null)
+        {
+            return PostgresState.Stopping;
+        }
 
-    private static bool IsUncheckedFormerPrimary(NodeView v) =>
-        v.State.Lineage is { State: RewindState.CheckDue, MayHaveOwnRows: true } && !v.Paused();
+        if (view.IsStartingUp() || (view.Sql() is null && !view.State.Server.HasAnswered))
+        {
+            return PostgresState.Starting;
+        }
 
-    private static PostgresState WhileStopped(NodeView v) =>
-        v.State.Server.StartFailed is not null ? PostgresState.StartFailed
-        : v.State.Server.WasStoppedByAgent
-        || v.State.Operation?.DownSince is not null
-        || !v.State.Server.HasAnswered
-        || HasEndedCleanly(v)
-            ? PostgresState.Stopped
-        : PostgresState.Crashed;
+        if (view.IsReplica() && view.HasLeftHistory())
+        {
+            return PostgresState.Diverged;
+        }
 
-    /// <summary>Whoever stopped it: the last thing that a server does is to note its orderly end in the control file.</summary>
-    private static bool HasEndedCleanly(NodeView v) =>
-        v.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery };
+        return view.IsReplica() && MayHoldLostRows(view) ? PostgresState.Starting : PostgresState.Running;
+    }
+
+    /// <summary>
+    /// Returns whether this former primary may have rows that the running primary lacks. It is reported as
+    /// <c>starting</c> until it streams from that primary or has passed the divergence check.
+    /// </summary>
+    internal static bool MayHoldLostRows(NodeView view) =>
+        IsUncheckedFormerPrimary(view) && view.LeaderIsRunningPrimary();
+
+    /// <summary>
+    /// Returns whether this former primary must not serve reads. That begins as soon as another member holds the lock,
+    /// because a new primary accepts writes before it publishes its role.
+    /// </summary>
+    /// <remarks>
+    /// The state stays <c>running</c> in that interval, because the new leader may still fail and this server must then
+    /// be a candidate.
+    /// </remarks>
+    internal static bool RefusesReaders(NodeView view) =>
+        IsUncheckedFormerPrimary(view) && view.LeaderIsAnother() && view.Remote() is null;
+
+    private static bool IsUncheckedFormerPrimary(NodeView view) =>
+        view.State.Lineage is { State: RewindState.CheckDue, MayHaveOwnRows: true } && !view.Paused();
+
+    private static PostgresState WhileStopped(NodeView view)
+    {
+        if (view.State.Server.StartFailed is not null)
+        {
+            return PostgresState.StartFailed;
+        }
+
+        var wasStoppedByAgent = view.State.Server.WasStoppedByAgent || view.State.Operation?.DownSince is not null;
+        var hasCrashed = view.State.Server.HasAnswered && !wasStoppedByAgent && !HasEndedCleanly(view);
+        return hasCrashed ? PostgresState.Crashed : PostgresState.Stopped;
+    }
+
+    /// <summary>The control file records a clean shutdown regardless of who stopped the server.</summary>
+    private static bool HasEndedCleanly(NodeView view) =>
+        view.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery };
 }

@@ -2,40 +2,58 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Why: a stable id (logs, metrics, tests) and the typed values the rule has looked at.</summary>
-/// <remarks><see cref="ReasonText"/> alone renders it.</remarks>
+/// <summary>
+/// The reason for a decision: a stable id for logs, metrics and tests, and the values that the rule used.
+/// </summary>
+/// <remarks><see cref="ReasonText"/> converts a reason to a message.</remarks>
 public readonly record struct Reason(ReasonId Id, Facts Facts = default)
 {
-    /// <summary>A reason that needs no values.</summary>
+    /// <summary>Creates a reason without values.</summary>
     public static implicit operator Reason(ReasonId id) => new(id);
 
     public override string ToString() => Id.ToString();
 }
 
-/// <summary>The values behind a reason; each is set only where the reason is about it.</summary>
+/// <summary>The values that explain a <see cref="Reason"/>. Each reason sets only the ones that it needs.</summary>
 public readonly record struct Facts
 {
-    /// <summary>Another node the reason is about: the leader, a candidate, the member that is ahead.</summary>
+    /// <summary>The other member concerned, such as the leader or a better candidate.</summary>
     public NodeName Node { get; init; }
+
+    /// <summary>The WAL position of the local server.</summary>
     public Lsn Mine { get; init; }
+
+    /// <summary>The WAL position that the local one was compared with, or that a candidate must reach.</summary>
     public Lsn Theirs { get; init; }
+
+    /// <summary>The timeline of the local server.</summary>
     public Timeline MyTimeline { get; init; }
+
+    /// <summary>The timeline that the local one was compared with.</summary>
     public Timeline TheirTimeline { get; init; }
+
+    /// <summary>The value of <c>maximum_lag_on_failover</c>.</summary>
     public ByteCount Bound { get; init; }
+
+    /// <summary>When the lease, the promise or the wait ends, on the monotonic clock.</summary>
     public Instant At { get; init; }
+
+    /// <summary>The time left until a timeout.</summary>
     public TimeSpan Span { get; init; }
 
-    /// <summary>A label, a system identifier, what a tool said.</summary>
+    /// <summary>A job label, a system identifier, or an error message.</summary>
     public string? Text { get; init; }
 
-    /// <summary>A second text, where two are compared.</summary>
+    /// <summary>A second text, such as the other system identifier in a mismatch.</summary>
     public string? OtherText { get; init; }
 }
 
-/// <summary>All reasons. A name is never reused for another meaning: logs and tests refer to it.</summary>
+/// <summary>
+/// The ids of all reasons. Logs and metrics publish these names, so a name is never reused with another meaning.
+/// </summary>
 public enum ReasonId
 {
-    // Authority
+    // Write authority
     AuthorityRanOut,
     AnotherLeads,
     LeaderKeyGone,
@@ -63,7 +81,7 @@ public enum ReasonId
     LeaderUnderRepair,
     ComparisonPointless,
 
-    // Gates
+    // Preconditions
     NameTaken,
     DirectoryUnreadable,
     DirectoryForeign,
@@ -80,7 +98,7 @@ public enum ReasonId
     RecordInitialize,
     RestoreConfig,
 
-    // Bootstrap and joining
+    // Bootstrap and replica creation
     MayBootstrap,
     WonInitialize,
     BootstrapFailed,
@@ -95,7 +113,7 @@ public enum ReasonId
     WaitingForLeader,
     RepairBackOff,
 
-    // Stopped
+    // Stopped server
     CrashRestart,
     CrashYield,
     StartAsReadOnly,
@@ -110,7 +128,7 @@ public enum ReasonId
     DivergedDiscard,
     RewindFailedDiscard,
 
-    // Starting
+    // Starting server
     StartingAsPrimary,
     StartingAsReplica,
     LeaderStartsAsStandby,
@@ -136,7 +154,7 @@ public enum ReasonId
     LeadsStandbyCluster,
     StandbyHandsOver,
 
-    // Hand-over
+    // Handover
     HandOverConfirmed,
     HandOverAsk,
     HandOverWaiting,
@@ -235,7 +253,7 @@ public enum ReasonId
     RequestScheduleDue,
     RequestStale,
 
-    // Ending
+    // Shutdown
     EndPaused,
     EndStopPrimary,
     EndStopReplica,

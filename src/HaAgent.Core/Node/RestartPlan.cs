@@ -2,25 +2,24 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Which servers a restart is meant for; judged when it is to be carried out.</summary>
-/// <param name="Role">Only in this role; null: in any.</param>
-/// <param name="OlderThan">Only a server older than this, e.g. 150004 for 15.4; 0: any.</param>
-/// <param name="Pending">Only where a parameter waits for it.</param>
-public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, bool Pending)
-{
-    public bool Matches(NodeView v)
-    {
-        ArgumentNullException.ThrowIfNull(v);
-        return (Role is not { } role || PublishedState.Role(v) == role)
-            && (OlderThan == 0 || (v.Postgres.ServerVersion > 0 && v.Postgres.ServerVersion < OlderThan))
-            && (!Pending || v.State.Server.PendingRestart.Length > 0);
-    }
-}
+/// <summary>The conditions of a restart request. They are checked when the restart is about to start.</summary>
+/// <param name="Role">The role that the server must have, or null for any role.</param>
+/// <param name="OlderThan">
+/// The version that the server must be older than, such as 150004 for 15.4, or 0 for any version.
+/// </param>
+/// <param name="Pending">Whether to restart only if a parameter change requires it.</param>
+public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, bool Pending);
 
-/// <summary>A restart at a time of the wall clock. At most one per node, in memory alone.</summary>
-/// <param name="Timeout">How long the start may take; null: <c>primary_start_timeout</c>.</param>
-/// <param name="Published">What members and tools read: the request's fields in its order, a JSON object.</param>
-/// <param name="PostmasterStart">Of the server that it was asked for; null: none answered.</param>
+/// <summary>A restart at a wall-clock time. A node has at most one, which is lost when the agent restarts.</summary>
+/// <param name="At">When to restart.</param>
+/// <param name="Filter">The conditions for the restart.</param>
+/// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
+/// <param name="Published">
+/// The JSON object for the member key and the REST status, with the fields of the request in their original order.
+/// </param>
+/// <param name="PostmasterStart">
+/// The start time of the postmaster when the restart was scheduled, or null if it was unknown.
+/// </param>
 public sealed record ScheduledRestart(
     DateTimeOffset At,
     RestartFilter Filter,

@@ -2,42 +2,67 @@ using System.Collections.Immutable;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>One row of a table: what to do in the situation that it is about, or null in any other.</summary>
-/// <param name="Id">Stands in the log, behind what was decided. It is never used again for another rule.</param>
-public sealed record Rule(string Id, Func<NodeView, Decision?> Decide)
+/// <summary>One step of the decision algorithm: it recognizes a situation and returns the decision for it.</summary>
+/// <param name="Id">
+/// The stable id that appears in the log, such as <c>F60</c>. An id is never reused for another rule.
+/// </param>
+/// <param name="Description">One sentence for operators, printed in docs/decisions.md.</param>
+/// <param name="Method">
+/// A pure function that returns the decision, or null if the rule does not apply to the view.
+/// </param>
+public sealed record Rule(string Id, string Description, Func<NodeView, Decision?> Method)
 {
-    /// <summary>A rule that is passed over while an operator has paused the cluster.</summary>
-    public static Rule Automatic(string id, Func<NodeView, Decision?> decide) =>
-        new(id, v => v.Settings.Pause ? null : decide(v));
+    /// <summary>Whether the rule is skipped while the cluster is paused (maintenance mode).</summary>
+    public bool IsAutomatic { get; private init; }
+
+    /// <summary>Creates a rule that is skipped while the cluster is paused.</summary>
+    public static Rule Automatic(string id, string description, Func<NodeView, Decision?> method) =>
+        new(id, description, method) { IsAutomatic = true };
+
+    /// <summary>Evaluates the rule.</summary>
+    /// <returns>The decision, or null if the rule does not apply.</returns>
+    public Decision? Decide(NodeView view) => IsAutomatic && view.Paused() ? null : Method(view);
 }
 
-/// <summary>What the loop does when a rule of a table throws an exception.</summary>
+/// <summary>What the HA loop does when a rule throws an exception.</summary>
 public enum RuleFailure
 {
-    /// <summary>Do nothing in this turn. A later rule may be safe only if the failed one has no objection.</summary>
+    /// <summary>Do nothing in this iteration, because later rules may rely on the check that failed.</summary>
     Wait,
 
-    /// <summary>Go on with the next table. These rules only begin what an operator has requested.</summary>
+    /// <summary>
+    /// Continue with the next rule set. This is safe for rules that only start what an operator has requested.
+    /// </summary>
     Skip,
 
-    /// <summary>Fence PostgreSQL and exit. The single writer depends on these rules.</summary>
+    /// <summary>Fence PostgreSQL and exit. This is required for the rules that prevent a second primary.</summary>
     Exit,
 }
 
-/// <summary>Rules that are asked from the top: the first that has an answer decides.</summary>
-/// <param name="ReadWhen">The condition in words, for docs/decisions.md.</param>
-public sealed record RuleTable(string Name, string ReadWhen, Func<NodeView, bool> IsReadFor, ImmutableArray<Rule> Rules)
+/// <summary>An ordered list of rules for one kind of situation. The first rule that returns a decision wins.</summary>
+/// <param name="Name">A short title, used in docs/decisions.md and in error messages.</param>
+/// <param name="Description">One sentence for operators that states when the rule set applies and what it does.</param>
+/// <param name="IsReadFor">Returns whether the rule set is evaluated for a view.</param>
+/// <param name="Rules">The rules in evaluation order.</param>
+public sealed record RuleTable(
+    string Name,
+    string Description,
+    Func<NodeView, bool> IsReadFor,
+    ImmutableArray<Rule> Rules
+)
 {
+    /// <summary>What happens when one of the rules throws an exception.</summary>
     public RuleFailure OnFailure { get; init; }
 
-    /// <returns>Null: the next table is asked.</returns>
+    /// <summary>Evaluates the rules in order.</summary>
+    /// <returns>The first decision, or null if no rule applies.</returns>
     public Ruled? Decide(NodeView view)
     {
         foreach (var rule in Rules)
         {
             if (rule.Decide(view) is { } decision)
             {
-                return new(rule.Id, decision);
+                return new Ruled(rule.Id, decision);
             }
         }
 

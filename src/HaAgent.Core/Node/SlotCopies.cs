@@ -6,25 +6,27 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>How copies of permanent logical slots affect the choice of the next leader.</summary>
+/// <summary>
+/// Makes elections and switchovers prefer candidates that have usable copies of the permanent logical slots.
+/// </summary>
 internal static class SlotCopies
 {
     /// <summary>How long a better candidate has to acquire the lock. It needs one round of peer polls.</summary>
     private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The copies that this replica publishes as usable.</summary>
-    public static ImmutableArray<string> UsableHere(NodeView v)
+    /// <summary>Returns the names of the slot copies that this replica publishes as usable.</summary>
+    public static ImmutableArray<string> UsableHere(NodeView view)
     {
-        var verified = v.State.UpkeepDone.VerifiedSlots;
-        var isSameServer = v.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid == verified.Pid;
+        var verified = view.State.UpkeepDone.VerifiedSlots;
+        var isSameServer = view.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid == verified.Pid;
         var names = isSameServer ? verified.Names : [];
-        if (v.Sql() is not { } sql)
+        if (view.Sql() is not { } sql)
         {
             return names;
         }
 
-        // A slot that is ahead of this server would skip changes. PostgreSQL itself vouches for the slots that it
-        // synchronizes.
+        // A slot that is ahead of this server would skip changes. Slots that PostgreSQL synchronizes itself need no
+        // verification by the agent.
         return
         [
             .. from slot in sql.Slots
@@ -34,57 +36,61 @@ internal static class SlotCopies
         ];
     }
 
-    /// <summary>The primary goes by the slots that it has, because <c>/status</c> lags by one cycle.</summary>
-    public static RequiredSlots Required(NodeView v)
+    /// <summary>
+    /// Returns the logical slots that a candidate should have. The primary uses its actual slots, because
+    /// <c>/status</c> lags by one cycle.
+    /// </summary>
+    public static RequiredSlots Required(NodeView view)
     {
-        var cluster = v.Cluster ?? ClusterState.Empty;
-        if (!v.Settings.UseSlots || v.Sql() is not { InRecovery: false } sql)
+        var cluster = view.Cluster ?? ClusterState.Empty;
+        if (!view.Settings.UseSlots || view.Sql() is not { InRecovery: false } sql)
         {
-            return RequiredSlots.Published(cluster, v.Settings);
+            return RequiredSlots.Published(cluster, view.Settings);
         }
 
         var present = WantedSlots
-            .Logical(v, sql, cluster)
+            .Logical(view, sql, cluster)
             .Where(wanted => sql.Slots.Any(slot => slot.Is(wanted) && !slot.IsLost));
-        return new(cluster, [.. present.Select(slot => slot.Name)]);
+        return new RequiredSlots(cluster, [.. present.Select(slot => slot.Name)]);
     }
 
-    /// <summary>Finds a candidate that ties with this node in an election, and has more copies.</summary>
+    /// <summary>Finds a candidate that is equal to this node in the election but has more slot copies.</summary>
+    /// <returns>The candidate and until when to yield to it, or null if there is none or the time is over.</returns>
     /// <remarks>
-    /// This comes after the WAL position, so it costs no commit. It also comes after <c>failover_priority</c>: Patroni
-    /// yields by priority alone, and any other order could make candidates wait for each other in a circle.
+    /// This criterion ranks below the WAL position, so it never loses a commit. It also ranks below
+    /// <c>failover_priority</c>: Patroni yields by priority alone, and any other order could make the candidates wait
+    /// for each other.
     /// </remarks>
-    /// <returns>The candidate, and until when to yield to it; null if there is none, or the time is over.</returns>
-    public static (NodeName Name, Instant Until)? BetterCandidate(NodeView v)
+    public static (NodeName Name, Instant Until)? BetterCandidate(NodeView view)
     {
-        if (v.State.Store.Loss is not { } loss || v.RequestNamesMe())
+        if (view.State.Store.Loss is not { } loss || view.RequestNamesMe())
         {
             return null;
         }
 
-        var until = loss.At + v.Settings.PrimaryRaceBackoff + YieldTimeout;
-        var required = Required(v);
+        var until = loss.At + view.Settings.PrimaryRaceBackoff + YieldTimeout;
+        var required = Required(view);
         var better = Candidates
-            .Rivals(v)
+            .Rivals(view)
             .Select(peer => peer.Name)
             .FirstOrDefault(name =>
-                name != loss.Leader && required.Rank(name) < required.Rank(v.Self) && TiesWithThisNode(v, name)
+                name != loss.Leader && required.Rank(name) < required.Rank(view.Self) && TiesWithThisNode(view, name)
             );
-        return v.At < until && !better.IsNobody ? (better, until) : null;
+        return view.At < until && !better.IsNobody ? (better, until) : null;
     }
 
-    private static bool TiesWithThisNode(NodeView v, NodeName name)
+    private static bool TiesWithThisNode(NodeView view, NodeName name)
     {
         if (
-            Candidates.Of(v, name) is not { Answer: PeerAnswer.Answered peer } reading
-            || !Candidates.Counts(v, reading)
+            Candidates.Of(view, name) is not { Answer: PeerAnswer.Answered peer } reading
+            || !Candidates.Counts(view, reading)
         )
         {
             return false;
         }
 
         var canLead = peer is { Tags.NoFailover: false, WatchdogFailed: false, ReplayPaused: false };
-        var hasSameWal = peer.Position == v.Position() && peer.Timeline == v.Timeline();
-        return canLead && hasSameWal && peer.Tags.FailoverPriority == v.Settings.Tags.FailoverPriority;
+        var hasSameWal = peer.Position == view.Position() && peer.Timeline == view.Timeline();
+        return canLead && hasSameWal && peer.Tags.FailoverPriority == view.Settings.Tags.FailoverPriority;
     }
 }

@@ -3,37 +3,43 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>How far the users of slots are: they need nothing any more that comes before.</summary>
+/// <summary>Computes slot positions: the LSN before which the consumer of a slot no longer needs WAL.</summary>
 internal static class SlotPositions
 {
-    /// <summary>What a leader tells the others of its slots, by name. Its own name is among them: it needs nothing before its last byte.</summary>
-    public static IEnumerable<KeyValuePair<string, Lsn>> ToPublish(NodeView v, SqlReading.Answered sql)
+    /// <summary>
+    /// Returns the positions that the leader publishes in <c>/status</c>, by slot name. The leader's own slot name is
+    /// included with its current position.
+    /// </summary>
+    public static IEnumerable<KeyValuePair<string, Lsn>> ToPublish(NodeView view, SqlReading.Answered sql)
     {
-        var own = v.Self.SlotName();
+        var own = view.Self.SlotName();
         var positions = sql
-            .Slots.Where(slot =>
-                slot.Name != own && (slot.IsPhysical || v.Settings.PermanentSlots.Any(slot.Is)) && !slot.IsFailover
-            )
+            .Slots.Where(slot => slot.Name != own && !slot.IsFailover)
+            .Where(slot => slot.IsPhysical || view.Settings.PermanentSlots.Any(slot.Is))
             .Select(slot => KeyValuePair.Create(slot.Name, slot.IsPhysical ? slot.Restart : slot.ConfirmedFlush))
             .Where(slot => slot.Value.IsKnown)
-            .Concat(OfLostLogicalSlots(v, sql))
+            .Concat(OfLostLogicalSlots(view, sql))
             .Append(KeyValuePair.Create(own, sql.Position));
-        return v.Settings.MemberSlotsTtl > TimeSpan.Zero
+        return view.Settings.MemberSlotsTtl > TimeSpan.Zero
             ? positions
-            : positions.Where(slot => v.Settings.PermanentSlots.Any(permanent => permanent.Name == slot.Key));
+            : positions.Where(slot => view.Settings.PermanentSlots.Any(permanent => permanent.Name == slot.Key));
     }
 
     /// <summary>
-    /// The last published position is the only evidence that a missing slot is lost, not new. So keep it.
+    /// Keeps the last published position of a missing logical slot, because it is the only evidence that the slot was
+    /// lost rather than never created.
     /// </summary>
-    private static IEnumerable<KeyValuePair<string, Lsn>> OfLostLogicalSlots(NodeView v, SqlReading.Answered sql) =>
-        from wanted in v.Settings.PermanentSlots
-        where !wanted.IsPhysical && wanted.Name != v.Self.SlotName() && !sql.Slots.Any(slot => slot.Name == wanted.Name)
-        let last = v.Cluster?.Status.Slots.GetValueOrDefault(wanted.Name) ?? Lsn.Unknown
+    private static IEnumerable<KeyValuePair<string, Lsn>> OfLostLogicalSlots(NodeView view, SqlReading.Answered sql) =>
+        from wanted in view.Settings.PermanentSlots
+        where
+            !wanted.IsPhysical
+            && wanted.Name != view.Self.SlotName()
+            && !sql.Slots.Any(slot => slot.Name == wanted.Name)
+        let last = view.Cluster?.Status.Slots.GetValueOrDefault(wanted.Name) ?? Lsn.Unknown
         where last.IsKnown
         select KeyValuePair.Create(wanted.Name, last);
 
-    /// <summary>No further than this server is itself.</summary>
+    /// <summary>Limits a slot position to the WAL that the local server has.</summary>
     public static Lsn Here(SqlReading.Answered sql, Lsn passed) =>
         Lsn.Min(passed, sql.InRecovery ? sql.Replayed : sql.Flushed);
 }

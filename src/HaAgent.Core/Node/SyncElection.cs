@@ -5,144 +5,181 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What <c>/sync</c> means for whoever may lead next.</summary>
+/// <summary>
+/// Applies the <c>/sync</c> key to an election, so that the new leader has every acknowledged commit.
+/// </summary>
 internal static class SyncElection
 {
-    /// <summary>A leader has bound itself: each commit that it acknowledged is where <c>/sync</c> says.</summary>
-    /// <remarks>That holds on when the cluster has just become a standby, until a leader of it has removed the key.</remarks>
-    public static bool IsBinding(NodeView v) =>
-        IsInForce(v) && v.Cluster is { Sync.IsActive: true } && !Eligibility.IsDcsInDoubt(v);
-
-    /// <summary>The settings make <c>/sync</c> count in an election.</summary>
-    public static bool IsInForce(NodeView v) =>
-        v.Settings.Sync.IsOn || v.Settings.Standby is not null || IsModeInvalid(v);
-
-    // The last good value of a member that was down may be older than the one that the leader used.
-    private static bool IsModeInvalid(NodeView v) =>
-        v.Settings.InvalidSettings.Any(setting => setting.Path is ["synchronous_mode"]);
-
-    public static bool IsNamed(SyncState sync, NodeName name) =>
-        sync.Leader == name
-        || sync.Voters.Any(voter => string.Equals(voter, name.Value, StringComparison.OrdinalIgnoreCase));
-
-    /// <summary>Each standby in <c>/sync</c> has every commit, and this node does not stand there.</summary>
-    public static bool MayLackCommits(NodeView v) => MayLackCommits(v, v.Self);
-
-    /// <summary>It does not lead, so nobody has to wait for it. Only its word that it is a primary counts (S1).</summary>
-    public static bool MayLackCommits(NodeView v, NodeName name) =>
-        IsBinding(v) && v.Cluster is { Sync: { Quorum: 0 } sync } && !IsNamed(sync, name);
-
-    /// <summary>It wrote <c>/sync</c>, and has followed no later leader. If it has, what it has more than this node is that one's WAL.</summary>
-    public static bool IsLostLeader(NodeView v, PeerReading peer) =>
-        IsBinding(v)
-        && v.Cluster?.Sync.Leader == peer.Name
-        && !((peer.Answer as PeerAnswer.Answered)?.Timeline > v.Timeline())
-        && (
-            (v.State.Store.Loss?.Leader ?? peer.Name) == peer.Name
-            || (peer.Answer is PeerAnswer.Answered told && told.Timeline < v.Timeline())
-        );
+    /// <summary>
+    /// Returns whether every acknowledged commit is guaranteed to be on the standbys that <c>/sync</c> requires.
+    /// </summary>
+    /// <remarks>
+    /// This also holds in a cluster that has just become a standby cluster, until its leader deletes the key.
+    /// </remarks>
+    public static bool IsBinding(NodeView view) =>
+        view.MustRespectSyncKey() && view.Cluster is { Sync.IsActive: true } && !Eligibility.IsDcsInDoubt(view);
 
     /// <summary>
-    /// This node is on the timeline of the last leader that was elected, and the other is not. That one never gets this node's vote, however much WAL it has.
-    /// If this node waited for it, nobody might lead. A timeline that was begun by hand gives no such right.
+    /// Returns whether this node is an asynchronous standby while every synchronous standby has all commits.
     /// </summary>
-    public static bool HasMissedLastLeader(NodeView v, PeerReading peer) =>
-        IsBinding(v)
-        && v.Cluster is { Sync.Quorum: > 0 } cluster
-        && cluster.Timelines.Highest == v.Timeline()
-        && peer.Answer is PeerAnswer.Answered { InRecovery: true } told
-        && told.Timeline < v.Timeline()
-        && told.Position > v.Position()
-        && IsNotAhead(v, peer.Name, told);
+    public static bool MayLackCommits(NodeView view) => MayLackCommits(view, view.Self);
 
     /// <summary>
-    /// How many more members of <c>/sync</c> must say that they are not ahead of this node. Any that many of them have one among them that has a given commit.
+    /// Returns whether a member is an asynchronous standby while every synchronous standby has all commits. Such a
+    /// member cannot be elected.
     /// </summary>
-    public static int VotesMissing(NodeView v)
+    public static bool MayLackCommits(NodeView view, NodeName name) =>
+        IsBinding(view) && view.Cluster is { Sync: { Quorum: 0 } sync } && !sync.Lists(name);
+
+    /// <summary>
+    /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader. If it has
+    /// followed one, its additional WAL may contain acknowledged commits.
+    /// </summary>
+    public static bool IsLostLeader(NodeView view, PeerReading peer)
     {
-        if (Eligibility.IsDcsInDoubt(v))
+        var peerTimeline = (peer.Answer as PeerAnswer.Answered)?.Timeline;
+        if (!IsBinding(view) || view.Cluster?.Sync.Leader != peer.Name || peerTimeline > view.Timeline())
         {
-            return v.Settings.Sync.IsOn ? VotesMissingAfterRollback(v) : 0;
+            return false;
         }
 
-        return IsBinding(v) && v.Cluster is { Sync: { Quorum: > 0 } sync } ? VotesMissing(v, sync) : 0;
-    }
-
-    private static int VotesMissing(NodeView v, SyncState sync)
-    {
-        if (!sync.IsActive || HasLedLast(v, sync))
-        {
-            return 0; // who led last has everything
-        }
-
-        var votes = Voters(v).Count(name => IsNamed(sync, name));
-        return Math.Max(0, sync.Quorum + (IsNamed(sync, v.Self) ? 0 : 1) - votes);
+        var wasLastLeader = (view.State.Store.Loss?.Leader ?? peer.Name) == peer.Name;
+        return wasLastLeader || peerTimeline < view.Timeline();
     }
 
     /// <summary>
-    /// All members are candidates. Only the last leader knows whether the <c>/sync</c> that it remembers or the one in
-    /// the DCS is newer, so the others need the votes of both. A node whose agent was not running may have missed even
-    /// more, and does not decide alone.
+    /// Returns whether, in quorum mode, the peer has a higher LSN but missed the timeline of the last elected leader,
+    /// which this node is on.
     /// </summary>
-    private static int VotesMissingAfterRollback(NodeView v)
+    /// <remarks>
+    /// This node never counts toward the quorum of such a peer, so yielding to it could leave the cluster without a
+    /// leader. A timeline from a manual promotion does not qualify.
+    /// </remarks>
+    public static bool HasMissedLastLeader(NodeView view, PeerReading peer)
     {
-        var (remembered, rollback) = (v.State.Data.Record.Sync, v.State.Store.Rollback);
-        var missing = VotesMissing(v, remembered);
-        if (rollback is { WasLeader: true, WasMissed: false } && remembered.Leader == v.Self)
+        if (
+            !IsBinding(view)
+            || view.Cluster is not { Sync.Quorum: > 0 } cluster
+            || cluster.Timelines.Highest != view.Timeline()
+        )
+        {
+            return false;
+        }
+
+        if (peer.Answer is not PeerAnswer.Answered { InRecovery: true } response)
+        {
+            return false;
+        }
+
+        return response.Timeline < view.Timeline()
+            && response.Position > view.Position()
+            && IsNotAhead(view, peer.Name, response);
+    }
+
+    /// <summary>
+    /// Returns how many more members of <c>/sync</c> must confirm that they are not ahead of this node.
+    /// </summary>
+    /// <remarks>
+    /// The required number is large enough that, for every acknowledged commit, at least one of the confirming members
+    /// has it.
+    /// </remarks>
+    public static int VotesMissing(NodeView view)
+    {
+        if (Eligibility.IsDcsInDoubt(view))
+        {
+            return view.Settings.Sync.IsOn ? VotesMissingAfterRollback(view) : 0;
+        }
+
+        return IsBinding(view) && view.Cluster is { Sync: { Quorum: > 0 } sync } ? VotesMissing(view, sync) : 0;
+    }
+
+    private static int VotesMissing(NodeView view, SyncState sync)
+    {
+        if (!sync.IsActive || HasLedLast(view, sync))
+        {
+            return 0; // The last leader has every acknowledged commit.
+        }
+
+        var votes = Voters(view).Count(name => sync.Lists(name));
+        return Math.Max(0, sync.Quorum + (sync.Lists(view.Self) ? 0 : 1) - votes);
+    }
+
+    /// <summary>
+    /// After a rollback of the DCS, all members are candidates. Only the last leader knows whether the <c>/sync</c>
+    /// that it remembers is newer than the one in the DCS, so the other members need a quorum in both. A node whose
+    /// agent was down may have missed further changes, and needs at least one vote.
+    /// </summary>
+    private static int VotesMissingAfterRollback(NodeView view)
+    {
+        var (remembered, rollback) = (view.State.Data.Record.Sync, view.State.Store.Rollback);
+        var missing = VotesMissing(view, remembered);
+        if (rollback is { WasLeader: true, WasMissed: false } && remembered.Leader == view.Self)
         {
             return missing;
         }
 
-        var hadCompany = remembered.IsActive && (remembered.Leader != v.Self || !remembered.Voters.IsEmpty);
-        var isAlone = rollback is not { WasMissed: false } && hadCompany && !Voters(v).Any();
-        return Math.Max(Math.Max(missing, VotesMissing(v, v.Cluster?.Sync ?? SyncState.Off)), isAlone ? 1 : 0);
+        var hadCompany = remembered.IsActive && (remembered.Leader != view.Self || !remembered.Voters.IsEmpty);
+        var isAlone = rollback is not { WasMissed: false } && hadCompany && !Voters(view).Any();
+        return Math.Max(Math.Max(missing, VotesMissing(view, view.Cluster?.Sync ?? SyncState.Off)), isAlone ? 1 : 0);
     }
 
-    private static IEnumerable<NodeName> Voters(NodeView v) =>
+    private static IEnumerable<NodeName> Voters(NodeView view) =>
         Candidates
-            .Rivals(v)
+            .Rivals(view)
             .Select(peer => peer.Name)
-            .Where(name => Candidates.Of(v, name)?.Answer is PeerAnswer.Answered answer && IsNotAhead(v, name, answer));
+            .Where(name =>
+                Candidates.Of(view, name)?.Answer is PeerAnswer.Answered answer && IsNotAhead(view, name, answer)
+            );
 
-    /// <summary>This node has all commits that the other has and that a client was told of.</summary>
+    /// <summary>Returns whether this node has all acknowledged commits that the peer has.</summary>
     /// <remarks>
-    /// Positions compare within one history only. Who is on a newer timeline has what a later leader wrote, and all that was promised before it led.
-    /// And what is on a branch that the cluster has left was promised to nobody.
+    /// LSNs are comparable only within one history. A peer on a newer timeline has the commits of a later leader and
+    /// all that were acknowledged before. WAL on an abandoned branch contains no commit that must be kept.
     /// </remarks>
-    private static bool IsNotAhead(NodeView v, NodeName name, PeerAnswer.Answered peer)
+    private static bool IsNotAhead(NodeView view, NodeName name, PeerAnswer.Answered peer)
     {
-        var mine = v.Timeline();
+        var mine = view.Timeline();
         if (!peer.Position.IsKnown || !peer.Timeline.IsKnown || peer.ReplaysOwnWal)
         {
             return false;
         }
 
-        return AbandonedBranch.Holds(v, name, peer.Timeline, peer.Position)
-            || (
-                peer.Timeline <= mine
-                && !AbandonedBranch.Holds(v, v.Self, mine, v.Position())
-                && (
-                    peer.Position <= v.Position()
-                    || (peer.Timeline < mine && !peer.HasMoreToReplay && HasReplayed(v.Sql()))
-                )
-            );
+        if (AbandonedBranch.Holds(view, name, peer.Timeline, peer.Position))
+        {
+            return true;
+        }
+
+        if (peer.Timeline > mine || AbandonedBranch.Holds(view, view.Self, mine, view.Position()))
+        {
+            return false;
+        }
+
+        var endsOnOlderTimeline = peer.Timeline < mine && !peer.HasMoreToReplay && HasReplayed(view.Sql());
+        return peer.Position <= view.Position() || endsOnOlderTimeline;
     }
 
-    /// <summary>So the timeline that it tells is that of its last record. One that streams tells that of its upstream.</summary>
+    /// <summary>
+    /// Only then is the reported timeline that of the server's last record. A streaming server reports the timeline of
+    /// its upstream.
+    /// </summary>
     private static bool HasReplayed(SqlReading.Answered? sql) =>
         sql is { ReplaysOwnWal: false, HasMoreToReplay: false, ReplicationState: not "streaming" };
 
-    /// <summary>The last leader may have had no time to write its name into <c>/sync</c>.</summary>
-    private static bool HasLedLast(NodeView v, SyncState sync) =>
-        !AnotherHasLedSince(v)
-        && (
-            sync.Leader == v.Self
-            || (v.State.Store.Loss?.Leader == v.Self && v.Timeline().IsKnown && v.State.Lineage.WroteOn == v.Timeline())
-        );
+    /// <summary>The last leader may have failed before it could write its name to <c>/sync</c>.</summary>
+    private static bool HasLedLast(NodeView view, SyncState sync)
+    {
+        var wasLastPrimary =
+            view.State.Store.Loss?.Leader == view.Self
+            && view.Timeline().IsKnown
+            && view.State.Lineage.WroteOn == view.Timeline();
+        return !AnotherHasLedSince(view) && (sync.Leader == view.Self || wasLastPrimary);
+    }
 
-    /// <summary>Or was about to: it may have died before it could write its own <c>/sync</c>.</summary>
-    private static bool AnotherHasLedSince(NodeView v) =>
-        v.Cluster is { } cluster
-        && v.Sql()?.Timeline is { } own
+    /// <summary>
+    /// A reserved timeline also counts, because that leader may have died before it could update <c>/sync</c>.
+    /// </summary>
+    private static bool AnotherHasLedSince(NodeView view) =>
+        view.Cluster is { } cluster
+        && view.Sql()?.Timeline is { } own
         && (cluster.Timelines.Highest > own || cluster.ClusterTimeline > own);
 }

@@ -5,42 +5,65 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// A synchronous standby that is to stop first says so to its leader, by the tag <c>nosync</c>, and waits until commits wait for others. Else all clients
-/// would stand still until the leader has missed it.
+/// Lets a synchronous standby stop without blocking commits. The standby publishes the <c>nosync</c> tag and waits
+/// until the leader has removed it from <c>/sync</c>.
 /// </summary>
 internal static class SyncRelease
 {
-    /// <summary>Until when it waits at the latest; null: it need not, or has waited long enough.</summary>
-    public static Instant? Until(NodeView v) =>
-        v.State.LeavingSince is { } since
-        && since + (2 * v.Settings.LoopWait) is var latest
-        && v.At < latest
-        && v.Settings.Sync.IsOn
-        && v.IsReplica()
-        && v.LeaderIsAnother()
-        && !v.StoreIsSilent()
-        && v.Cluster is { Sync: { IsActive: true } sync } cluster
-        && sync.Leader != v.Self
-        && SyncElection.IsNamed(sync, v.Self)
-        && (!v.Settings.Sync.IsStrict || v.State.Operation is { ReplacesData: true } || HasSubstitute(v, cluster))
-            ? latest
-            : null;
+    /// <summary>
+    /// Returns the wait for the leader to remove this standby from <c>/sync</c>, or null if it need not wait.
+    /// </summary>
+    public static Decision? WaitIfSynchronous(NodeView view) =>
+        Until(view) is { } deadline ? new Decision.Wait(ReasonId.AwaitsSyncRelease, deadline) : null;
 
     /// <summary>
-    /// The tags that this node publishes while it is about to stop, or must leave <c>/sync</c> to be verified.
+    /// Returns until when this standby waits at most, or null if it need not wait or the time is over.
     /// </summary>
-    public static HaSettings Announced(HaSettings settings, NodeState state) =>
-        (state.LeavingSince is not null || state.Data.Record.IsUnverified)
-        && settings.Sync.IsOn
-        && !settings.Tags.NoSync
+    public static Instant? Until(NodeView view)
+    {
+        if (view.State.LeavingSince + (2 * view.Settings.LoopWait) is not { } deadline || view.At >= deadline)
+        {
+            return null;
+        }
+
+        if (view.Cluster is not { } cluster || !IsSynchronousStandby(view, cluster.Sync))
+        {
+            return null;
+        }
+
+        // In strict mode, the leader keeps its last standby unless the data of that standby is being replaced.
+        var canBeReleased =
+            !view.Settings.Sync.IsStrict
+            || view.State.Operation is { ReplacesData: true }
+            || HasSubstitute(view, cluster);
+        return canBeReleased ? deadline : null;
+    }
+
+    /// <summary>
+    /// Returns the settings to publish. They include <c>nosync</c> while this node is about to stop, or must leave
+    /// <c>/sync</c> to have its data verified.
+    /// </summary>
+    public static HaSettings Announced(HaSettings settings, NodeState state)
+    {
+        var mustLeave = state.LeavingSince is not null || state.Data.Record.IsUnverified;
+        return mustLeave && settings.Sync.IsOn && !settings.Tags.NoSync
             ? settings with
             {
                 Tags = settings.Tags.WithNoSync(),
             }
             : settings;
+    }
 
-    private static bool HasSubstitute(NodeView v, ClusterState cluster) =>
+    private static bool IsSynchronousStandby(NodeView view, SyncState sync)
+    {
+        var isListedAsStandby = sync.IsActive && sync.Leader != view.Self && sync.Lists(view.Self);
+        return isListedAsStandby && view.Settings.Sync.IsOn && view.IsReplica() && view.LeaderIsAnother();
+    }
+
+    private static bool HasSubstitute(NodeView view, ClusterState cluster) =>
         cluster.Members.Any(member =>
-            member.Name != v.Self && member.Name != v.LeaderName() && member is { IsRunning: true, Tags.NoSync: false }
+            member.Name != view.Self
+            && member.Name != view.LeaderName()
+            && member is { IsRunning: true, Tags.NoSync: false }
         );
 }

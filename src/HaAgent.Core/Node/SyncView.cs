@@ -6,58 +6,57 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Synchronous replication as this node sees it: names in place of the planner's sets.</summary>
+/// <summary>
+/// Connects <see cref="SyncPlan"/> to the local server: it translates between member names and the planner's sets, and
+/// returns the next change to make.
+/// </summary>
+/// <remarks>See docs/adr/0020-one-plan-for-synchronous-replication.md.</remarks>
 internal static class SyncView
 {
-    /// <summary>One change to be carried out: of <c>/sync</c>, or of the server's names.</summary>
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FastProbeInterval = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>How long after a change the server is probed at the fast interval, at most.</summary>
+    private static readonly TimeSpan SettlingTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>One change to <c>/sync</c> or to <c>synchronous_standby_names</c>.</summary>
     internal abstract record Change
     {
-        /// <param name="Over">The version that it replaces.</param>
+        /// <summary>Write <c>/sync</c> if the key still has the expected version.</summary>
         public sealed record OfSync(int Quorum, ImmutableArray<string> Standbys, DcsVersion Over) : Change;
 
-        /// <summary>The mode is off: nobody is bound by <c>/sync</c> any more.</summary>
+        /// <summary>Clear <c>/sync</c> because synchronous replication no longer applies.</summary>
         public sealed record NoSync(DcsVersion Over) : Change;
 
+        /// <summary>Set <c>synchronous_standby_names</c>.</summary>
         public sealed record OfNames(string Text) : Change;
     }
 
-    /// <summary>The next change; null: there is none, or something has to be seen first.</summary>
-    /// <remarks>Before a switchover or a restart there may be a long checkpoint. Clients write until its end, so the plan goes on.</remarks>
-    public static Change? Next(NodeView v)
+    /// <summary>Returns the next change, or null if none is needed or the last one has not been observed yet.</summary>
+    /// <remarks>
+    /// Planning continues during the stop for a switchover or a restart, because clients keep writing during the
+    /// preceding checkpoint, which can take long.
+    /// </remarks>
+    public static Change? Next(NodeView view)
     {
-        var state = v.State.Replication;
-        if (
-            v.Sql() is not { } sql
-            || v.Job is not (null or { Spec: JobSpec.StopForHandOver or JobSpec.StopForRestart })
-            || state.IsStepping
-            || sql.AskedAt < state.SteppedAt
-        )
+        var state = view.State.Replication;
+        var isOtherJobRunning = view.Job is not (null or { Spec: JobSpec.StopForHandOver or JobSpec.StopForRestart });
+        if (view.Sql() is not { } sql || isOtherJobRunning || state.IsStepping || sql.AskedAt < state.SteppedAt)
         {
             return null;
-        }
-
-        if (v.LeadsStandbyCluster() && sql.InRecovery)
-        {
-            // What was promised of commits here is over: it must not bind an election after the cluster is promoted again.
-            return v.HasLease() && v.Cluster is { Sync: { IsActive: true } old } && state.Overwritten != old.Version
-                ? new Change.NoSync(old.Version)
-                : null;
         }
 
         if (sql.InRecovery)
         {
-            // Nobody commits here. But whoever does after a promotion is to wait, and that takes a checkpointer which has read some name.
-            return v.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
-                ? new Change.OfNames(SyncNames.Placeholder)
-                : null;
+            return GetChangeForStandby(view, sql);
         }
 
-        if (!v.HasLease() || !v.HasKey() || v.Cluster is not { } cluster || state.Overwritten == cluster.Sync.Version)
+        if (!view.HoldsLock() || view.Cluster is not { } cluster || state.Overwritten == cluster.Sync.Version)
         {
             return null;
         }
 
-        if (!v.Settings.Sync.IsOn)
+        if (!view.Settings.Sync.IsOn)
         {
             return cluster.Sync.IsActive ? new Change.NoSync(cluster.Sync.Version) : null;
         }
@@ -65,28 +64,50 @@ internal static class SyncView
         if (
             state.MustEmptySync
             || cluster.Sync.IsUnreadable
-            || v.State.Store.Rollback?.StaleSync == cluster.Sync.Version
+            || view.State.Store.Rollback?.StaleSync == cluster.Sync.Version
         )
         {
             return new Change.OfSync(Quorum: 0, Standbys: [], cluster.Sync.Version);
         }
 
-        if (!state.AreInForce)
+        // The plan is safe only if at most two values of synchronous_standby_names are in use at a time, so the
+        // previous reload must be complete.
+        return state.AreInForce ? PlanChange(view, sql, cluster) : null;
+    }
+
+    private static Change? GetChangeForStandby(NodeView view, SqlReading.Answered sql)
+    {
+        if (view.LeadsStandbyCluster())
         {
-            return null; // the plan knows what may happen between two rules, and not between three
+            // A leftover /sync key must not restrict the election after the standby cluster is promoted again.
+            return
+                view.HasLease()
+                && view.Cluster is { Sync: { IsActive: true } sync }
+                && view.State.Replication.Overwritten != sync.Version
+                ? new Change.NoSync(sync.Version)
+                : null;
         }
 
+        // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty value.
+        return view.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
+            ? new Change.OfNames(SyncNames.Placeholder)
+            : null;
+    }
+
+    private static Change? PlanChange(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        var state = view.State.Replication;
         var inForce = state.InForce;
-        var active = Active(v, sql, cluster, inForce);
+        var active = Active(view, sql, cluster, inForce);
         var places = new Places(
             [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. inForce.Names, .. active],
-            v.Self.Value
+            view.Self.Value
         );
-        var settings = v.Settings.Sync;
+        var settings = view.Settings.Sync;
         var situation = new SyncSituation(
-            IsOurs: cluster.Sync.Leader == v.Self,
-            places.Of(cluster.Sync),
-            new(places.Of(inForce.Names), inForce.Needed, inForce.IsQuorum),
+            IsOurs: cluster.Sync.Leader == view.Self,
+            places.ToElectionQuorum(cluster.Sync),
+            new CommitRule(places.Of(inForce.Names), inForce.Needed, inForce.IsQuorum),
             places.Of(active),
             places.Of(state.Ready.Intersect(inForce.Names)),
             settings.NodeCount,
@@ -95,7 +116,8 @@ internal static class SyncView
         );
         if (state.NamesWritten != sql.SynchronousStandbyNames && SyncPlan.Overlap(situation.Election, situation.Commit))
         {
-            // Other names may lie in the server's files, and come into force whenever it reads them. Until that is settled nothing is planned.
+            // The configuration files may hold a different value, which any reload would activate. Resolve that before
+            // planning further.
             return new Change.OfNames(state.NamesWritten ?? sql.SynchronousStandbyNames);
         }
 
@@ -111,103 +133,124 @@ internal static class SyncView
         };
     }
 
-    /// <summary>A standby that commits wait for streams and confirms nothing; null: none does.</summary>
-    public static string? Stalled(NodeView v) =>
-        v.State.Replication.InForce.Names.FirstOrDefault(v.State.Replication.HasStalled);
-
-    /// <summary>In strict mode no standby is there to confirm a commit. Null: that cannot be told now.</summary>
-    public static bool? AreCommitsDelayed(NodeView v) =>
-        v.Settings.Sync is not { IsOn: true, IsStrict: true } ? false
-        : v.HasLease() && v.Cluster is { } cluster && v.Sql() is { InRecovery: false } sql
-            ? Trusted(v, sql, cluster).IsEmpty
-        : null;
+    /// <summary>Returns the name of a synchronous standby that is connected but confirms no WAL, or null.</summary>
+    public static string? Stalled(NodeView view) =>
+        view.State.Replication.InForce.Names.FirstOrDefault(view.State.Replication.HasStalled);
 
     /// <summary>
-    /// What this node would commit after a promotion now would wait for standbys, if it has to. False only for a moment after the mode was switched on:
-    /// until the checkpointer has read the configuration.
+    /// Returns whether commits are blocked because strict mode has no standby, or null if that is currently unknown.
     /// </summary>
-    public static bool CommitsWouldWait(NodeView v) =>
-        v.State.Replication.CommitsWait || string.IsNullOrEmpty(NamesToBeginWith(v));
-
-    /// <summary>
-    /// A leader of a synchronous cluster looks at its standbys often: while one is gone, clients wait for it. Most often where a change is to be seen
-    /// in force. Null: as often as ever.
-    /// </summary>
-    public static TimeSpan? LookAgainAfter(NodeView v) =>
-        !v.Settings.Sync.IsOn || !v.HasLease() || v.Sql() is not { } sql ? null
-        : sql.InRecovery
-            ? CommitsWouldWait(v) ? null
-                : WhileSettling
-        : !v.State.Replication.AreInForce
-        || (
-            v.State.Replication.SteppedAt is { } stepped
-            && v.At < stepped + Settling
-            && (sql.AskedAt < stepped || !IsSettled(v))
-        )
-            ? WhileSettling
-        : BetweenLooks;
-
-    private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan WhileSettling = TimeSpan.FromMilliseconds(150);
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
-
-    /// <summary>All listed standbys have what came before them.</summary>
-    private static bool IsSettled(NodeView v) =>
-        v.State.Replication is { SafeAt.IsKnown: true } state && state.InForce.Names.All(state.Ready.Contains);
-
-    /// <summary>
-    /// The names under which this node may begin to take writes, as <c>/sync</c> stands now: for each commit one who may lead after it has it, too.
-    /// Null: the mode is off.
-    /// </summary>
-    public static string? NamesToBeginWith(NodeView v)
+    public static bool? AreCommitsDelayed(NodeView view)
     {
-        if (!v.Settings.Sync.IsOn || v.Cluster?.Sync is not { } sync)
+        if (view.Settings.Sync is not { IsOn: true, IsStrict: true })
+        {
+            return false;
+        }
+
+        return view.HasLease() && view.Cluster is { } cluster && view.Sql() is { InRecovery: false } sql
+            ? Trusted(view, sql, cluster).IsEmpty
+            : null;
+    }
+
+    /// <summary>
+    /// Returns whether commits after a promotion would wait for standbys wherever that is required. This is false only
+    /// briefly after synchronous mode is turned on, until the checkpointer has reloaded the configuration.
+    /// </summary>
+    public static bool CommitsWouldWait(NodeView view) =>
+        view.State.Replication.CommitsWait || string.IsNullOrEmpty(NamesToBeginWith(view));
+
+    /// <summary>
+    /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.
+    /// </summary>
+    /// <remarks>
+    /// Commits block while a synchronous standby is missing, so the leader probes often, and most often while a change
+    /// is taking effect.
+    /// </remarks>
+    public static TimeSpan? LookAgainAfter(NodeView view)
+    {
+        if (!view.Settings.Sync.IsOn || !view.HasLease() || view.Sql() is not { } sql)
         {
             return null;
         }
 
-        var places = new Places([.. sync.Voters, sync.Leader.Value], v.Self.Value);
-        var rule = SyncPlan.Under(places.Of(sync), isQuorum: v.Settings.Sync.Mode == SyncMode.Quorum);
-        return rule.Standbys.IsEmpty && v.Settings.Sync.IsStrict
-            ? SyncNames.Write(new(1, [], v.Settings.Sync.Mode == SyncMode.Quorum), isStrict: true)
+        if (sql.InRecovery)
+        {
+            return CommitsWouldWait(view) ? null : FastProbeInterval;
+        }
+
+        var isSettling =
+            view.State.Replication.SteppedAt is { } changedAt
+            && view.At < changedAt + SettlingTimeout
+            && (sql.AskedAt < changedAt || !IsSettled(view));
+        return !view.State.Replication.AreInForce || isSettling ? FastProbeInterval : ProbeInterval;
+    }
+
+    /// <summary>
+    /// Returns whether all listed standbys have caught up with the WAL that was written before they were listed.
+    /// </summary>
+    private static bool IsSettled(NodeView view) =>
+        view.State.Replication is { SafeAt.IsKnown: true } state && state.InForce.Names.All(state.Ready.Contains);
+
+    /// <summary>
+    /// Returns the <c>synchronous_standby_names</c> with which this node may start to accept writes, or null if
+    /// synchronous mode is off. The value ensures that any member that the current <c>/sync</c> lets win an election
+    /// has every commit.
+    /// </summary>
+    public static string? NamesToBeginWith(NodeView view)
+    {
+        if (!view.Settings.Sync.IsOn || view.Cluster?.Sync is not { } sync)
+        {
+            return null;
+        }
+
+        var places = new Places([.. sync.Voters, sync.Leader.Value], view.Self.Value);
+        var rule = SyncPlan.Under(places.ToElectionQuorum(sync), isQuorum: view.Settings.Sync.Mode == SyncMode.Quorum);
+        return rule.Standbys.IsEmpty && view.Settings.Sync.IsStrict
+            ? SyncNames.Write(new CommitNames(1, [], view.Settings.Sync.Mode == SyncMode.Quorum), isStrict: true)
             : Text(rule, places);
     }
 
-    /// <summary>As <see cref="NamesToBeginWith"/>. While a write of <c>/sync</c> is under way nobody knows what will stand there: the names stay as they are.</summary>
-    public static string? NamesToRestartWith(NodeView v) => v.State.Replication.IsStepping ? null : NamesToBeginWith(v);
+    /// <summary>
+    /// Like <see cref="NamesToBeginWith"/>, but returns null to keep the current value while a write of <c>/sync</c> is
+    /// in progress and its outcome is unknown.
+    /// </summary>
+    public static string? NamesToRestartWith(NodeView view) =>
+        view.State.Replication.IsStepping ? null : NamesToBeginWith(view);
 
     /// <summary>
-    /// Where the last standby has just stopped streaming, it counts as there for one <c>loop_wait</c>: a short break of the network is not to end the
-    /// protection. In strict mode it makes no difference, for no commit ends without one.
+    /// Returns the standbys that can be synchronous. If the last one has just disconnected, it still counts for one
+    /// <c>loop_wait</c>, so that a short network interruption does not turn off synchronous replication. Strict mode
+    /// never turns it off and needs no such delay.
     /// </summary>
     private static ImmutableArray<string> Active(
-        NodeView v,
+        NodeView view,
         SqlReading.Answered sql,
         ClusterState cluster,
         CommitNames inForce
     )
     {
-        var active = Trusted(v, sql, cluster);
-        return !active.IsEmpty || v.Settings.Sync.IsStrict
-            ? active
-            :
-            [
-                .. inForce.Names.Where(name =>
-                    (
-                        cluster.Members.FirstOrDefault(member => Is(member.Name.Value, name)) is { } member
-                            ? !member.Tags.NoSync
-                            : !v.ListsAllMembers()
-                    )
-                    && !v.State.Replication.Distrusted.Names.Contains(name)
-                    && v.State.Replication.StreamedAt.TryGetValue(name, out var at)
-                    && v.At < at + v.Settings.LoopWait
-                ),
-            ];
+        var active = Trusted(view, sql, cluster);
+        if (!active.IsEmpty || view.Settings.Sync.IsStrict)
+        {
+            return active;
+        }
+
+        return [.. inForce.Names.Where(name => MayReconnect(view, cluster, name))];
     }
 
-    private static ImmutableArray<string> Trusted(NodeView v, SqlReading.Answered sql, ClusterState cluster)
+    private static bool MayReconnect(NodeView view, ClusterState cluster, string name)
     {
-        var progress = v.State.Replication;
+        var progress = view.State.Replication;
+        var member = cluster.Members.FirstOrDefault(member => Is(member.Name.Value, name));
+        var isEligible = member is null ? !view.ListsAllMembers() : !member.Tags.NoSync;
+        var hasStreamedRecently =
+            progress.StreamedAt.TryGetValue(name, out var streamedAt) && view.At < streamedAt + view.Settings.LoopWait;
+        return isEligible && hasStreamedRecently && !progress.Distrusted.Names.Contains(name);
+    }
+
+    private static ImmutableArray<string> Trusted(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        var progress = view.State.Replication;
         var senders = sql.WalSenders.RemoveAll(sender => progress.Distrusted.Names.Contains(sender.ApplicationName));
         return SyncCandidates.Active(
             sql with
@@ -215,27 +258,33 @@ internal static class SyncView
                 WalSenders = senders,
             },
             cluster,
-            v.Settings.Sync,
-            v.Self,
+            view.Settings.Sync,
+            view.Self,
             progress.HasStalled
         );
     }
 
     private static string Text(CommitRule rule, Places places) =>
-        SyncNames.Write(new(rule.Confirmations, places.Names(rule.Standbys), rule.IsQuorum), isStrict: false);
+        SyncNames.Write(
+            new CommitNames(rule.Confirmations, places.Names(rule.Standbys), rule.IsQuorum),
+            isStrict: false
+        );
 
     private static bool Is(string a, string b) => string.Equals(a, b, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Each name in one place, without this node's.</summary>
+    /// <summary>Maps the names of the other members to bit positions in a <see cref="MemberSet"/>.</summary>
     private sealed class Places(IEnumerable<string> names, string self)
     {
+        /// <summary>A <see cref="MemberSet"/> is a 64-bit mask.</summary>
+        private const int MaxMembers = 64;
+
         private readonly ImmutableArray<string> _names =
         [
             .. names
                 .Where(name => name.Length > 0 && !Is(name, self))
                 .Distinct(StringComparer.OrdinalIgnoreCase)
                 .Order(StringComparer.OrdinalIgnoreCase)
-                .Take(64),
+                .Take(MaxMembers),
         ];
 
         public MemberSet Of(IEnumerable<string> some)
@@ -247,13 +296,16 @@ internal static class SyncView
                 bits |= place < 0 ? 0 : 1UL << place;
             }
 
-            return new(bits);
+            return new MemberSet(bits);
         }
 
-        /// <summary>Who may lead after this node. Its own name in <c>/sync</c> counts for nothing: it has everything.</summary>
-        public ElectionRule Of(SyncState sync) =>
+        /// <summary>
+        /// Returns who may be elected after this node according to <c>/sync</c>. This node's own entry is ignored,
+        /// because it has every commit.
+        /// </summary>
+        public ElectionRule ToElectionQuorum(SyncState sync) =>
             sync is { IsActive: true, IsUnreadable: false }
-                ? new(Of([.. sync.Voters, sync.Leader.Value]), sync.Quorum)
+                ? new ElectionRule(Of([.. sync.Voters, sync.Leader.Value]), sync.Quorum)
                 : ElectionRule.OnlyThisNode;
 
         public ImmutableArray<string> Names(MemberSet some) =>

@@ -5,27 +5,34 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <param name="IsWritten">The store confirmed it.</param>
-/// <param name="StoreTiming">Of the store's client when it was written: with another since, the record may hang on a lease that ends.</param>
+/// <summary>A write of this node's member key has ended.</summary>
+/// <param name="Json">The value that was sent.</param>
+/// <param name="IsWritten">Whether the DCS confirmed the write.</param>
+/// <param name="StoreTiming">
+/// The timing settings of the DCS client at the time. If they have changed since, the key may be attached to a lease
+/// that is no longer renewed.
+/// </param>
+/// <param name="At">When the write ended.</param>
 public sealed record MemberRecordWritten(string Json, bool IsWritten, Timing? StoreTiming, Instant At) : NodeEvent;
 
-/// <summary>The member's session was kept alive, or it was tried.</summary>
+/// <summary>An attempt to renew the member's session has ended.</summary>
 public sealed record SessionKept(Instant At) : NodeEvent;
 
-/// <summary><c>/status</c> was written, or it was tried.</summary>
+/// <summary>An attempt to write <c>/status</c> has ended.</summary>
 public sealed record StatusWritten(Instant At) : NodeEvent;
 
-/// <summary>Slots were brought in line, or it was tried.</summary>
+/// <summary>An attempt to create, advance or drop replication slots has ended.</summary>
 public sealed record SlotsChanged(Instant At) : NodeEvent;
 
-/// <summary>Which slots are kept although their member may be gone, and when it was last seen.</summary>
+/// <summary>The set of slots that are kept for absent members has changed.</summary>
+/// <param name="Slots">When the member of each slot was last seen, by slot name.</param>
 public sealed record SlotsRetained(ImmutableSortedDictionary<string, Instant> Slots) : NodeEvent;
 
-/// <summary>The leader was asked about logical slots that are missing here.</summary>
-/// <param name="ToCopy">Those of which a copy would be of use.</param>
+/// <summary>The leader has been queried about the logical slots that are missing locally.</summary>
+/// <param name="ToCopy">The slots whose copies would be usable.</param>
 public sealed record SlotsCompared(ImmutableArray<string> ToCopy) : NodeEvent;
 
-/// <summary>The logical slots that could not be made or copied here at the last try.</summary>
+/// <summary>These logical slots could not be created or copied in the last attempt.</summary>
 public sealed record SlotsRefused(ImmutableArray<string> Names) : NodeEvent;
 
 /// <summary>The local copies of logical slots that a consumer could continue from after a promotion.</summary>
@@ -36,23 +43,26 @@ public sealed record SlotCopiesVerified(int Pid, ImmutableArray<string> Names) :
     public ImmutableArray<string> Failed { get; init; } = [];
 }
 
-/// <summary>The WAL that slots keep was compared with the room that is left on the disk.</summary>
-/// <param name="TooLarge">The slot that keeps more than that; null: none does.</param>
+/// <summary>The WAL that slots retain has been compared with the free disk space.</summary>
+/// <param name="TooLarge">The name of a slot that retains more WAL than there is free space, or null.</param>
 public sealed record SlotsMeasured(string? TooLarge) : NodeEvent;
 
-/// <summary>The members that can be synchronous were compared with <c>synchronous_node_count</c>.</summary>
-/// <param name="Shortfall">A sentence for the operator; null: there are enough.</param>
+/// <summary>The number of possible synchronous standbys has been compared with <c>synchronous_node_count</c>.</summary>
+/// <param name="Shortfall">A warning for the operator, or null if there are enough.</param>
 public sealed record StandbysCounted(string? Shortfall) : NodeEvent;
 
-/// <summary>The checkpoint that lets others rewind from this new primary.</summary>
+/// <summary>
+/// The checkpoint after a promotion has started. Other members cannot run pg_rewind before it completes.
+/// </summary>
 public sealed record CheckpointBegun : NodeEvent;
 
-/// <param name="IsDone">False: it is due again.</param>
+/// <summary>The checkpoint after a promotion has ended.</summary>
+/// <param name="IsDone">False if it failed and must be repeated.</param>
 public sealed record CheckpointEnded(bool IsDone) : NodeEvent;
 
-/// <summary>Connections to the members were opened ahead of an election.</summary>
-/// <param name="Request">The request for which it was done.</param>
+/// <summary>Connections to the other members have been opened in preparation for an election.</summary>
+/// <param name="Request">The version of the switchover request that prompted this.</param>
 public sealed record ConnectionsOpened(DcsVersion Request) : NodeEvent;
 
-/// <summary>The operator's scripts were told of the server.</summary>
+/// <summary>The state of the server has been reported to the callback scripts.</summary>
 public sealed record Announced(AnnouncedRole? Role) : NodeEvent;

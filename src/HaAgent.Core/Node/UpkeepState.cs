@@ -4,35 +4,44 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>What was done besides the decisions, and when: so that it is done again only when it is due.</summary>
+/// <summary>
+/// The results and times of the housekeeping tasks, from which the loop determines when each is due again.
+/// </summary>
 public sealed record UpkeepState
 {
-    /// <summary>What the operator's scripts know of the server; null: this agent has told nothing yet.</summary>
+    /// <summary>
+    /// What was last reported to the callback scripts, or null if this agent process has reported nothing.
+    /// </summary>
     public AnnouncedRole? AnnouncedRole { get; private init; }
 
-    /// <summary>The checkpoint that lets others rewind from this new primary.</summary>
+    /// <summary>
+    /// The progress of the checkpoint after a promotion, which other members need before they can run pg_rewind.
+    /// </summary>
     public CheckpointState Checkpoint { get; private init; }
 
-    /// <summary>Slots to keep although their member may be gone, and when it was last seen.</summary>
+    /// <summary>The slots that are kept for absent members, with the time at which each member was last seen.</summary>
     public ImmutableSortedDictionary<string, Instant> RetainedSlots { get; private init; } =
         ImmutableSortedDictionary<string, Instant>.Empty;
 
-    /// <summary>Logical slots of the leader of which a copy would be of use here, as it last told.</summary>
+    /// <summary>The leader's logical slots that are missing locally and whose copies would be usable.</summary>
     public ImmutableArray<string> SlotsToCopy { get; private init; } = [];
 
-    /// <summary>Logical slots that could not be made or copied at the last try. After a try with several, some of them may be there.</summary>
+    /// <summary>
+    /// The logical slots of the last failed attempt to create or copy slots. If there are several, some of them may
+    /// exist.
+    /// </summary>
     public ImmutableArray<string> SlotsRefused { get; private init; } = [];
 
     /// <summary>The result of the last check of the local copies of logical slots.</summary>
     public SlotCopiesVerified VerifiedSlots { get; private init; } = new(0, []);
 
-    /// <summary>The slot that keeps more WAL than there is room left on the disk; null: none does.</summary>
+    /// <summary>The name of a slot that retains more WAL than there is free disk space, or null.</summary>
     public string? SlotThatFillsDisk { get; private init; }
 
-    /// <summary>Says that too few members can be synchronous standbys; null: there are enough.</summary>
+    /// <summary>A warning that too few members can be synchronous standbys, or null.</summary>
     public string? StandbyShortfall { get; private init; }
 
-    /// <summary>When slots were last brought in line.</summary>
+    /// <summary>When replication slots were last created, advanced or dropped.</summary>
     public Instant? SlotsChangedAt { get; private init; }
 
     /// <summary>The value this node last wrote to its own member key.</summary>
@@ -43,7 +52,7 @@ public sealed record UpkeepState
     /// <summary>When <c>/status</c> was last written.</summary>
     public Instant? StatusWrittenAt { get; private init; }
 
-    /// <summary>When the member's session was last kept alive.</summary>
+    /// <summary>When the member's session was last renewed.</summary>
     public Instant? SessionKeptAt { get; private init; }
 
     /// <summary>The request for which connections to the peers were opened ahead of an election.</summary>
@@ -71,7 +80,7 @@ public sealed record UpkeepState
 
     internal UpkeepState ChangedSlots(Instant at) => this with { SlotsChangedAt = at };
 
-    /// <param name="json">Null: whether it is there is not known.</param>
+    /// <summary>Records a write of the member key. A null value means that the content of the key is unknown.</summary>
     internal UpkeepState WroteMember(string? json, Instant at) =>
         this with
         {
@@ -85,16 +94,19 @@ public sealed record UpkeepState
 
     internal UpkeepState WarmedUp(DcsVersion request) => this with { WarmedUpFor = request };
 
-    /// <summary>The member's record goes to another lease, or it would end with the old one.</summary>
+    /// <summary>Forces a rewrite of the member key, which would otherwise expire with the old lease.</summary>
     internal UpkeepState LeaseChanges() => this with { MemberWritten = null };
 
-    /// <summary>Nobody prolongs the present lease any more.</summary>
+    /// <summary>
+    /// Forces a new session and a rewrite of the member key, because the current lease is no longer renewed.
+    /// </summary>
     internal UpkeepState LeaseGivenUp() => this with { MemberWritten = null, SessionKeptAt = null };
 }
 
+/// <summary>The progress of the checkpoint after a promotion.</summary>
 public enum CheckpointState
 {
-    /// <summary>Nothing was promoted in this process, or it is long done.</summary>
+    /// <summary>This agent process has not promoted the server, or the checkpoint has completed.</summary>
     NotNeeded,
     Due,
     Running,

@@ -6,104 +6,130 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>A physical slot that this node is to have.</summary>
-/// <param name="IsUsedHere">Whoever it is for streams from this node, or should: then it moves the slot itself.</param>
-/// <param name="Passed">Up to where its user needs nothing any more that is kept here.</param>
+/// <summary>A physical replication slot that this node should have.</summary>
+/// <param name="IsUsedHere">
+/// Whether the slot's consumer streams from this node, or should. PostgreSQL then advances the slot, and the agent does
+/// not.
+/// </param>
+/// <param name="Passed">The LSN before which the consumer needs no WAL from this node.</param>
 internal sealed record WantedSlot(bool IsUsedHere, Lsn Passed);
 
-/// <summary>Which replication slots this node is to have: for members, and those that the operator wants at all times.</summary>
+/// <summary>
+/// Determines which replication slots this node should have: one for each member, and the permanent slots of the
+/// configuration.
+/// </summary>
+/// <remarks>See docs/adr/0021-slots.md.</remarks>
 internal static class WantedSlots
 {
-    /// <summary>By name.</summary>
+    /// <summary>Returns the physical slots by name.</summary>
     public static SortedDictionary<string, WantedSlot> Physical(
-        NodeView v,
+        NodeView view,
         SqlReading.Answered sql,
         ClusterState cluster
     )
     {
         var wanted = new SortedDictionary<string, WantedSlot>(StringComparer.Ordinal);
-        foreach (
-            var member in cluster.Members.Where(member =>
-                member.Name != v.Self && !member.Tags.NoStream && member.ConnUrl is not null
-            )
-        )
+        var streamingMembers = cluster.Members.Where(member =>
+            member.Name != view.Self && !member.Tags.NoStream && member.ConnUrl is not null
+        );
+        foreach (var member in streamingMembers)
         {
-            var isFedByMe = IsFedByMe(v, sql, cluster, member);
-            if (MayFeedAnybody(v) || isFedByMe)
+            var isFedByMe = IsFedByMe(view, sql, cluster, member);
+            if (MayFeedAnybody(view) || isFedByMe)
             {
-                wanted.TryAdd(member.Name.SlotName(), new(isFedByMe, Passed(sql, cluster, member)));
+                wanted.TryAdd(member.Name.SlotName(), new WantedSlot(isFedByMe, GetConsumedLsn(sql, cluster, member)));
             }
         }
 
-        foreach (var slot in Permanent(v, sql).Where(slot => slot.IsPhysical))
+        foreach (var slot in Permanent(view, sql).Where(slot => slot.IsPhysical))
         {
-            wanted.TryAdd(
-                slot.Name,
-                new(
-                    IsUsedHere: Leads(v, sql),
-                    SlotPositions.Here(sql, cluster.Status.Slots.GetValueOrDefault(slot.Name))
-                )
-            );
+            var position = SlotPositions.Here(sql, cluster.Status.Slots.GetValueOrDefault(slot.Name));
+            wanted.TryAdd(slot.Name, new WantedSlot(IsUsedHere: Leads(view, sql), position));
         }
 
-        wanted.Remove(v.Self.SlotName());
+        wanted.Remove(view.Self.SlotName());
         return wanted;
     }
 
-    /// <summary>Logical slots, on the primary and on whoever may lead after it. A standby cluster has none.</summary>
-    public static IEnumerable<PermanentSlot> Logical(NodeView v, SqlReading.Answered sql, ClusterState cluster) =>
-        v.Settings.Standby is not null || (sql.InRecovery && SlotOnPrimary(v, cluster) is null)
+    /// <summary>
+    /// Returns the logical slots, which exist on the primary and on every replica that may become leader. A standby
+    /// cluster has none.
+    /// </summary>
+    public static IEnumerable<PermanentSlot> Logical(NodeView view, SqlReading.Answered sql, ClusterState cluster) =>
+        view.Settings.Standby is not null || (sql.InRecovery && SlotOnPrimary(view, cluster) is null)
             ? []
-            : Permanent(v, sql).Where(slot => !slot.IsPhysical && !IsOfMember(slot, v, cluster));
+            : Permanent(view, sql).Where(slot => !slot.IsPhysical && !IsOfMember(slot, view, cluster));
 
-    /// <summary>Logical slots of the leader that a replica does not have.</summary>
-    public static IEnumerable<PermanentSlot> Missing(NodeView v) =>
-        v.Sql() is { InRecovery: true } sql && v.Cluster is { } cluster && v.LeaderIsAnother() && v.Settings.UseSlots
-            ? Logical(v, sql, cluster)
-                .Where(slot =>
-                    cluster.Status.Slots.ContainsKey(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
-                )
-            : [];
+    /// <summary>Returns the leader's logical slots that this replica does not have.</summary>
+    public static IEnumerable<PermanentSlot> Missing(NodeView view)
+    {
+        var followsLeaderWithSlots = view.LeaderIsAnother() && view.Settings.UseSlots;
+        if (!followsLeaderWithSlots || view.Sql() is not { InRecovery: true } sql || view.Cluster is not { } cluster)
+        {
+            return [];
+        }
 
-    /// <summary>Those that this replica is to stop for now.</summary>
-    public static ImmutableArray<PermanentSlot> ToCopy(NodeView v) =>
-        !v.State.UpkeepDone.SlotsToCopy.IsEmpty
-        && !v.Paused()
-        && v.State.Operation is null
-        && v.LeaderIsRunningPrimary()
-        && v.Sql() is { ReplicationState: "streaming" }
-        && IsMyTurn(v)
-            ? [.. Missing(v).Where(slot => v.State.UpkeepDone.SlotsToCopy.Contains(slot.Name))]
-            : [];
+        return Logical(view, sql, cluster)
+            .Where(slot =>
+                cluster.Status.Slots.ContainsKey(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
+            );
+    }
 
-    /// <summary>The names of logical slots that are never made, because a member needs the name.</summary>
-    public static IEnumerable<string> NamedLikeMembers(NodeView v, ClusterState cluster) =>
-        v
-            .Settings.PermanentSlots.Where(slot => !slot.IsPhysical && IsOfMember(slot, v, cluster))
+    /// <summary>Returns the logical slots that this replica should copy now, which requires a restart.</summary>
+    public static ImmutableArray<PermanentSlot> ToCopy(NodeView view)
+    {
+        var slotsToCopy = view.State.UpkeepDone.SlotsToCopy;
+        if (slotsToCopy.IsEmpty || view.Paused() || view.State.Operation is not null)
+        {
+            return [];
+        }
+
+        if (!view.LeaderIsRunningPrimary() || view.Sql() is not { ReplicationState: "streaming" } || !IsMyTurn(view))
+        {
+            return [];
+        }
+
+        return [.. Missing(view).Where(slot => slotsToCopy.Contains(slot.Name))];
+    }
+
+    /// <summary>
+    /// Returns the names of the logical slots that cannot be created because a member's slot has the same name.
+    /// </summary>
+    public static IEnumerable<string> NamedLikeMembers(NodeView view, ClusterState cluster) =>
+        view
+            .Settings.PermanentSlots.Where(slot => !slot.IsPhysical && IsOfMember(slot, view, cluster))
             .Select(slot => slot.Name);
 
-    /// <summary>The name is taken: a member streams by a slot of this name, or did a short while ago.</summary>
-    public static bool IsOfMember(PermanentSlot slot, NodeView v, ClusterState cluster) =>
+    /// <summary>Returns whether the slot's name is that of a current or recently absent member's slot.</summary>
+    public static bool IsOfMember(PermanentSlot slot, NodeView view, ClusterState cluster) =>
         cluster.Members.Any(member => member.Name.SlotName() == slot.Name)
         || cluster.Status.RetainSlots.Contains(slot.Name)
-        || v.Self.SlotName() == slot.Name;
+        || view.Self.SlotName() == slot.Name;
 
-    /// <summary>Physical slots of members that are gone, and not for long enough.</summary>
-    public static ImmutableHashSet<string> Absent(NodeView v, SqlReading.Answered sql, ClusterState cluster) =>
-        sql.InRecovery && !MayFeedAnybody(v)
-            ? []
-            :
-            [
-                .. cluster
-                    .Status.RetainSlots.Union(v.State.UpkeepDone.RetainedSlots.Keys)
-                    .Where(name => name != v.Self.SlotName()),
-            ];
-
-    /// <summary>The slot of the primary through which WAL comes to this node, if need be over others. Null: there is none.</summary>
-    public static string? SlotOnPrimary(NodeView v, ClusterState cluster)
+    /// <summary>
+    /// Returns the names of the physical slots that are kept because their members have been absent for less than
+    /// <c>member_slots_ttl</c>.
+    /// </summary>
+    public static ImmutableHashSet<string> Absent(NodeView view, SqlReading.Answered sql, ClusterState cluster)
     {
-        var (name, tags) = (v.Self, v.Settings.Tags);
-        for (var passed = new HashSet<NodeName>(); !tags.NoStream && passed.Add(name); )
+        if (sql.InRecovery && !MayFeedAnybody(view))
+        {
+            return [];
+        }
+
+        var retained = cluster.Status.RetainSlots.Union(view.State.UpkeepDone.RetainedSlots.Keys);
+        return [.. retained.Where(name => name != view.Self.SlotName())];
+    }
+
+    /// <summary>
+    /// Returns the name of the slot on the primary through which this node gets its WAL, directly or through cascading
+    /// replicas. Returns null if there is none.
+    /// </summary>
+    public static string? SlotOnPrimary(NodeView view, ClusterState cluster)
+    {
+        var (name, tags) = (view.Self, view.Settings.Tags);
+        var visited = new HashSet<NodeName>();
+        while (!tags.NoStream && visited.Add(name))
         {
             if (tags.ReplicateFrom == cluster.LeaderName || cluster.Find(tags.ReplicateFrom) is not { } source)
             {
@@ -117,47 +143,59 @@ internal static class WantedSlots
     }
 
     /// <summary>
-    /// A member that the operator keeps from leading has none of them. One that must not lead just now keeps its own, and so does the primary, whatever
-    /// its tags say by now.
+    /// A replica with <c>nofailover</c> has no permanent slots. A replica that is only temporarily ineligible keeps
+    /// them, and so does the primary regardless of its tags.
     /// </summary>
-    private static IEnumerable<PermanentSlot> Permanent(NodeView v, SqlReading.Answered sql) =>
-        sql.InRecovery && WhyNotLead.Barred(v)?.Id == ReasonId.NotAllowed ? [] : v.Settings.PermanentSlots;
+    private static IEnumerable<PermanentSlot> Permanent(NodeView view, SqlReading.Answered sql) =>
+        sql.InRecovery && WhyNotLead.Barred(view)?.Id == ReasonId.NotAllowed ? [] : view.Settings.PermanentSlots;
 
-    /// <summary>Replicas have a time of their own each by the clock, and wait for one that is just coming back: so they do not stop together.</summary>
-    /// <remarks>The time is longer than a synchronous standby waits for its release at most: see <see cref="SyncRelease"/>.</remarks>
-    private static bool IsMyTurn(NodeView v)
+    /// <summary>
+    /// Keeps replicas from restarting at the same time. Each has its own recurring wall-clock window, and waits while
+    /// another replica is restarting.
+    /// </summary>
+    /// <remarks>
+    /// A window is longer than the time that a synchronous standby waits to be removed from <c>/sync</c>.
+    /// </remarks>
+    private static bool IsMyTurn(NodeView view)
     {
-        var replicas = v.Cluster!.Members.Where(member => member.Name != v.LeaderName()).ToList(); // there is a leader
-        return replicas.Count < 2
-            || (
-                !replicas.Exists(other =>
-                    other.Name != v.Self && other.State is "stopping" or "starting" or "restarting"
-                )
-                && v.Utc.Ticks / (3 * v.Settings.LoopWait).Ticks % replicas.Count
-                    == replicas.FindIndex(replica => replica.Name == v.Self)
-            );
+        var replicas = view.Cluster!.Members.Where(member => member.Name != view.LeaderName()).ToList(); // There is a leader.
+        if (replicas.Count < 2)
+        {
+            return true;
+        }
+
+        var isAnotherRestarting = replicas.Exists(other =>
+            other.Name != view.Self && other.State is "stopping" or "starting" or "restarting"
+        );
+        var window = 3 * view.Settings.LoopWait;
+        return !isAnotherRestarting
+            && view.Utc.Ticks / window.Ticks % replicas.Count
+                == replicas.FindIndex(replica => replica.Name == view.Self);
     }
 
-    /// <summary>It may lead one day, and is to have kept what the others need by then.</summary>
-    private static bool MayFeedAnybody(NodeView v) =>
-        v.Settings.MemberSlotsTtl > TimeSpan.Zero && !v.Settings.Tags.NoFailover;
+    /// <summary>
+    /// A node that may become leader keeps a slot for every member, so that it has the WAL they need after a failover.
+    /// </summary>
+    private static bool MayFeedAnybody(NodeView view) =>
+        view.Settings.MemberSlotsTtl > TimeSpan.Zero && !view.Settings.Tags.NoFailover;
 
-    /// <summary>The member streams from this node, or should.</summary>
-    private static bool IsFedByMe(NodeView v, SqlReading.Answered sql, ClusterState cluster, Member member)
+    /// <summary>Returns whether the member streams from this node, or should.</summary>
+    private static bool IsFedByMe(NodeView view, SqlReading.Answered sql, ClusterState cluster, Member member)
     {
         var cascades = !member.Tags.ReplicateFrom.IsNobody && cluster.Find(member.Tags.ReplicateFrom) is not null;
-        return Leads(v, sql)
-            ? !cascades || member.Tags.ReplicateFrom == v.Self
-            : member.Tags.ReplicateFrom == v.Self && member.Name != cluster.LeaderName;
+        return Leads(view, sql)
+            ? !cascades || member.Tags.ReplicateFrom == view.Self
+            : member.Tags.ReplicateFrom == view.Self && member.Name != cluster.LeaderName;
     }
 
-    /// <summary>Who names no other source streams from here.</summary>
-    private static bool Leads(NodeView v, SqlReading.Answered sql) => !sql.InRecovery || v.LeadsStandbyCluster();
+    /// <summary>Returns whether this node is the upstream of all members without a <c>replicatefrom</c> tag.</summary>
+    private static bool Leads(NodeView view, SqlReading.Answered sql) => !sql.InRecovery || view.LeadsStandbyCluster();
 
-    /// <remarks>
-    /// The leader tells it of those that stream from it. Of the others, and under a leader that tells nothing, it is in the member's own record.
-    /// </remarks>
-    private static Lsn Passed(SqlReading.Answered sql, ClusterState cluster, Member member)
+    /// <summary>
+    /// The leader publishes the positions of the members that stream from it. For cascading replicas, or if the leader
+    /// publishes none, the position in the member key is used too.
+    /// </summary>
+    private static Lsn GetConsumedLsn(SqlReading.Answered sql, ClusterState cluster, Member member)
     {
         var told = cluster.Status.Slots.GetValueOrDefault(member.Name.SlotName());
         return SlotPositions.Here(

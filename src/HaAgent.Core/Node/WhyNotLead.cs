@@ -5,11 +5,14 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Why a node must not lead. One answer for the race, for a node that has won the key, and for what its tags tell the others.</summary>
+/// <summary>
+/// Finds lasting reasons why this node must not be the leader. The election, the promotion and the published
+/// <c>nofailover</c> tag all use this check.
+/// </summary>
 internal static class WhyNotLead
 {
-    /// <summary>What holds until somebody does something about it; null: nothing does.</summary>
-    public static Reason? Barred(NodeView v) => Barred(v.State, v.Settings, v.Guard);
+    /// <summary>Returns the reason, or null if there is none.</summary>
+    public static Reason? Barred(NodeView view) => Barred(view.State, view.Settings, view.Guard);
 
     /// <inheritdoc cref="Barred(NodeView)"/>
     public static Reason? Barred(NodeState state, HaSettings settings, GuardReading guard)
@@ -23,57 +26,22 @@ internal static class WhyNotLead
             .Unsupported.Where(setting => setting.EndangersCommits)
             .Select(setting => setting.Name)
             .ToList();
-        return dangerous.Count > 0
-                ? new Reason(ReasonId.UnsupportedSettings, new() { Text = string.Join(", ", dangerous) })
-            : settings.Standby is null && guard.WatchdogProblem is { } problem
-                ? new Reason(ReasonId.WatchdogUnusable, new() { Text = problem })
-            : state.Failsafe.IsUnlisted ? ReasonId.NotInFailsafe // before the tag, which tells the others of it
-            : settings.Tags.NoFailover ? ReasonId.NotAllowed
-            : null;
-    }
-
-    /// <summary>What keeps a node from taking the key at this moment, also one that an operator has named; null: nothing does.</summary>
-    public static Reason? Now(NodeView v) =>
-        Barred(v) is { } barred ? barred
-        : FailsafeView.WhyBound(v) is { } bound ? bound
-        : !v.Position().IsKnown ? ReasonId.PositionUnknown
-        : v.RequestNamesMe() && v.Request() is { IsSwitchover: true } && SyncElection.MayLackCommits(v)
-            ? ReasonId.NotSynchronous
-        : v.At < v.State.Leadership.HoldBackUntil && !v.RequestNamesMe() ? HeldBack(v.State.Leadership.HoldBackUntil)
-        : !v.RenewalDue() ? HeldBack(v.State.Leadership.RenewAt) // the last try was refused a moment ago
-        : null;
-
-    /// <summary>What keeps a node from it that has to be fit by itself, as nobody has named it; null: nothing does.</summary>
-    /// <param name="v">The store has answered.</param>
-    public static Reason? Unasked(NodeView v)
-    {
-        if (SyncElection.MayLackCommits(v))
+        if (dangerous.Count > 0)
         {
-            return ReasonId.NotSynchronous;
+            return new Reason(ReasonId.UnsupportedSettings, new Facts { Text = string.Join(", ", dangerous) });
         }
 
-        // In a standby cluster the last leader may have had more, which was rewound since.
-        var (optime, clusterTimeline) = (
-            v.Settings.Standby is null ? v.Cluster!.Status.Optime : Lsn.Unknown,
-            v.Cluster!.ClusterTimeline
-        );
-        if (optime.IsKnown && optime.AheadOf(v.Position()) > v.Settings.MaximumLagOnFailover)
+        if (settings.Standby is null && guard.WatchdogProblem is { } problem)
         {
-            return new(
-                ReasonId.LagTooLarge,
-                new()
-                {
-                    Mine = v.Position(),
-                    Theirs = optime,
-                    Bound = v.Settings.MaximumLagOnFailover,
-                }
-            );
+            return new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem });
         }
 
-        return v.Settings.CheckTimeline && (!v.Timeline().IsKnown || v.Timeline() < clusterTimeline)
-            ? new(ReasonId.TimelineBehind, new() { MyTimeline = v.Timeline(), TheirTimeline = clusterTimeline })
-            : null;
-    }
+        // Check this before the tag, because an unlisted node also publishes nofailover.
+        if (state.Failsafe.IsUnlisted)
+        {
+            return ReasonId.NotInFailsafe;
+        }
 
-    private static Reason HeldBack(Instant until) => new(ReasonId.HeldBack, new() { At = until });
+        return settings.Tags.NoFailover ? ReasonId.NotAllowed : null;
+    }
 }

@@ -1,45 +1,87 @@
-using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>How work on the local server begins, whoever asks for it.</summary>
+/// <summary>
+/// Builds the decisions that start a primary or a repair, with the checks and timeouts that all rules share.
+/// </summary>
 internal static class Begin
 {
-    /// <summary>A primary is started only under a lease that lasts, and with a guard that watches over it (S1, S3). A pause needs no guard.</summary>
-    /// <remarks>In a standby cluster no server is: what was a primary comes up as a standby.</remarks>
-    /// <param name="why">The start; where it has to wait, what it waits for is said instead.</param>
-    public static Decision Primary(NodeView v, TimeSpan timeout, string label, Reason why) =>
-        v.Settings.Standby is not null
-            ? new StartJob(new JobSpec.StartReplica(v.Upstream(), timeout, label), ReasonId.StartAsStandbyLeader)
-        : v.Guard.MissingSince is not null && !v.Paused() ? new Wait(ReasonId.NoGuard)
-        : WhenTooLate(v) ?? WriteGate.BeforeStart(v) ?? new StartJob(StartPrimary(v, timeout, label), why);
-
-    private static JobSpec.StartPrimary StartPrimary(NodeView v, TimeSpan timeout, string label) =>
-        new(v.State.Leadership.Authority.FenceAt, timeout, label, v.LedFrom(), SyncView.NamesToRestartWith(v));
-
     /// <summary>
-    /// What becomes writable now would have to be stopped at once, for the lease is about to end: first it is renewed. Null: there is time.
+    /// Starts the stopped server as primary if the lease lasts long enough, the lease guard runs, and the write gate
+    /// agrees. During a pause no guard is required.
     /// </summary>
-    public static Decision? WhenTooLate(NodeView v) =>
-        v.State.Leadership.Authority is var authority && v.At >= authority.FenceAt
-            ? new Wait(new(ReasonId.TooLateToBegin, new() { At = authority.Until }))
+    /// <param name="view">The current view.</param>
+    /// <param name="timeout">How long the start may take.</param>
+    /// <param name="label">The name of the job in the log and the REST API.</param>
+    /// <param name="reason">The reason to report if the server is started.</param>
+    /// <returns>
+    /// The decision to start the server, or the step that must come first. In a standby cluster, the server is started
+    /// as a standby.
+    /// </returns>
+    public static Decision Primary(NodeView view, TimeSpan timeout, string label, Reason reason)
+    {
+        if (view.Settings.Standby is not null)
+        {
+            return new StartJob(
+                new JobSpec.StartReplica(view.Upstream(), timeout, label),
+                ReasonId.StartAsStandbyLeader
+            );
+        }
+
+        if (view.Guard.MissingSince is not null && !view.Paused())
+        {
+            return new Wait(ReasonId.NoGuard);
+        }
+
+        var precedingStep = WhenTooLate(view) ?? WriteGate.BeforeStart(view);
+        if (precedingStep is not null)
+        {
+            return precedingStep;
+        }
+
+        var notAfter = view.State.Leadership.Authority.FenceAt;
+        return new StartJob(
+            new JobSpec.StartPrimary(notAfter, timeout, label, view.LedFrom(), SyncView.NamesToRestartWith(view)),
+            reason
+        );
+    }
+
+    /// <summary>Checks that a server that became writable now would not have to be fenced immediately.</summary>
+    /// <returns>A wait for the next renewal of the lease, or null if enough time is left.</returns>
+    public static Decision? WhenTooLate(NodeView view)
+    {
+        var authority = view.State.Leadership.Authority;
+        return view.At >= authority.FenceAt
+            ? new Wait(new Reason(ReasonId.TooLateToBegin, new Facts { At = authority.Until }))
             : null;
+    }
 
-    /// <summary>What changes or makes the data directory. After a failure it is not begun again before its time: null.</summary>
-    public static Decision? Repair(NodeView v, JobSpec job, Reason why) =>
-        v.BackingOff(v.State.Server.RepairFailedAt) ? null : new StartJob(job, why);
+    /// <summary>Starts a job that checks, changes or creates the data directory.</summary>
+    /// <returns>Null during the backoff after a failed repair.</returns>
+    public static Decision? Repair(NodeView view, JobSpec job, Reason reason) =>
+        view.BackingOff(view.State.Server.RepairFailedAt) ? null : new StartJob(job, reason);
 
-    /// <summary>How long a start as primary may take, and one that ends a restart.</summary>
-    public static TimeSpan StartTimeout(NodeView v) =>
-        v.State.Operation is Restart { Timeout: { } asked } ? asked
-        : v.Settings.PrimaryStartTimeout > TimeSpan.Zero ? v.Settings.PrimaryStartTimeout
-        : v.Settings.PgCtlTimeout;
+    /// <summary>Waits until the backoff after a failed repair is over.</summary>
+    public static Decision WaitForRepair(NodeView view, Reason reason) =>
+        new Wait(reason, view.State.Server.RepairFailedAt + view.Settings.LoopWait);
 
-    /// <summary>For who has nothing better to do until then.</summary>
-    public static Decision WaitForRepair(NodeView v, Reason why) =>
-        new Wait(why, v.State.Server.RepairFailedAt + v.Settings.LoopWait);
+    /// <summary>Returns the timeout for a start as primary, or for the start that completes a restart.</summary>
+    public static TimeSpan StartTimeout(NodeView view)
+    {
+        if (view.State.Operation is Restart { Timeout: { } requestedTimeout })
+        {
+            return requestedTimeout;
+        }
+
+        return view.Settings.PrimaryStartTimeout > TimeSpan.Zero
+            ? view.Settings.PrimaryStartTimeout
+            : view.Settings.PgCtlTimeout;
+    }
+
+    /// <summary>Returns <c>primary_stop_timeout</c>, or null if a shutdown of the primary has no time limit.</summary>
+    public static TimeSpan? GetStopTimeout(NodeView view) =>
+        view.Settings.PrimaryStopTimeout > TimeSpan.Zero ? view.Settings.PrimaryStopTimeout : null;
 }

@@ -4,7 +4,10 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>What operators are told when an admitted request has come to its end: HTTP status and sentence (rest-api.md 10).</summary>
+/// <summary>
+/// Builds the REST response for a request that has finished. The status codes and texts are Patroni's; see
+/// docs/rest-api.md.
+/// </summary>
 internal static class Endings
 {
     public static (int Code, string Text) OfRestart(RestartOutcome outcome) =>
@@ -15,25 +18,38 @@ internal static class Endings
             _ => (503, "restart failed"),
         };
 
-    /// <returns>Null: it has not come to its end.</returns>
+    /// <summary>Derives the result of a switchover or manual failover from the state of the cluster.</summary>
+    /// <returns>Null while the request is still in progress.</returns>
     public static (int Code, string Text)? OfHandOver(ClusterState cluster, OperatorRequest request, NodeName oldLeader)
     {
-        var isSwitchover = request is OperatorRequest.Switchover;
-        var candidate = request is OperatorRequest.Switchover switchover
-            ? switchover.Candidate
-            : ((OperatorRequest.Failover)request).Candidate;
         var leader = cluster.LeaderName;
-        if (!leader.IsNobody && leader != oldLeader)
+        if (leader.IsNobody)
         {
-            var done = isSwitchover ? "witched over" : "ailed over";
-            return candidate.IsNobody || candidate == leader
-                ? (200, $"Successfully {(isSwitchover ? "s" : "f")}{done} to \"{leader}\"")
-                : (200, $"{(isSwitchover ? "S" : "F")}{done} to \"{leader}\" instead of \"{candidate}\"");
+            return null;
         }
 
-        // The request is gone and the old leader still leads: somebody cleared it unfulfilled.
-        return !cluster.Failover.IsPresent && leader == oldLeader && !leader.IsNobody
-            ? (503, isSwitchover ? "Switchover failed" : "Failover failed")
-            : null;
+        if (leader != oldLeader)
+        {
+            return (200, DescribeSuccess(request, leader));
+        }
+
+        if (cluster.Failover.IsPresent)
+        {
+            return null;
+        }
+
+        // The request was cleared, but the leader has not changed.
+        return (503, request is OperatorRequest.Switchover ? "Switchover failed" : "Failover failed");
     }
+
+    private static string DescribeSuccess(OperatorRequest request, NodeName leader) =>
+        request switch
+        {
+            OperatorRequest.Switchover { Candidate: var candidate } when !candidate.IsNobody && candidate != leader =>
+                $"Switched over to \"{leader}\" instead of \"{candidate}\"",
+            OperatorRequest.Switchover => $"Successfully switched over to \"{leader}\"",
+            OperatorRequest.Failover { Candidate: var candidate } when !candidate.IsNobody && candidate != leader =>
+                $"Failed over to \"{leader}\" instead of \"{candidate}\"",
+            _ => $"Successfully failed over to \"{leader}\"",
+        };
 }

@@ -2,74 +2,101 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Operations;
 
 /// <summary>
-/// A copy of another member, or from a backup, into an empty data directory. Where a standby cluster has lost all of them, of the remote primary.
+/// Chooses the source from which an empty data directory is filled: another member, a backup, or the remote primary of
+/// a standby cluster.
 /// </summary>
 internal static class NewCopy
 {
-    /// <summary>When the next one may begin; null: at once. A new leader is tried after one <c>loop_wait</c>.</summary>
-    public static Instant? NextAt(NodeView v) =>
-        v.State.Server.RepairFailedAt + v.State.Server.FailedCopies.WaitUnder(v.LeaderName(), v.Settings.LoopWait);
+    /// <summary>
+    /// Returns when the backoff after a failed attempt ends, or null if no attempt has failed. A new leader shortens
+    /// the backoff to one <c>loop_wait</c>.
+    /// </summary>
+    public static Instant? NextAt(NodeView view) =>
+        view.State.Server.RepairFailedAt
+        + view.State.Server.FailedCopies.WaitUnder(view.LeaderName(), view.Settings.LoopWait);
 
-    /// <summary>From a running member tagged <c>clonefrom</c> that does not lead, else from the leader; null: nobody leads, or the last try has just failed.</summary>
-    /// <param name="leaderOnly">From nobody else, and by pg_basebackup.</param>
-    /// <param name="asked">An operator has asked for it.</param>
-    public static Decision? Make(NodeView v, bool leaderOnly = false, bool asked = false)
+    /// <summary>
+    /// Creates a replica from a running member with the <c>clonefrom</c> tag, or else from the leader.
+    /// </summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="leaderOnly">True to use only pg_basebackup, and only the leader as its source.</param>
+    /// <param name="isRequested">True if an operator has requested the reinitialization.</param>
+    /// <returns>Null if there is no source, or during the backoff after a failure.</returns>
+    public static Decision? Make(NodeView view, bool leaderOnly = false, bool isRequested = false)
     {
-        if (NextAt(v) > v.At)
+        if (NextAt(view) > view.At)
         {
             return null;
         }
 
+        // A standby cluster that stays without a leader has probably lost all its data directories.
         if (
-            v.Remote() is { HasAddress: true } remote
-            && v.IsLongUnled()
-            && v.Cluster is { HasValidInitialize: true, Initialize: { } identifier }
+            view.Remote() is { HasAddress: true } remote
+            && view.IsLongUnled()
+            && view.Cluster is { HasValidInitialize: true, Initialize: { } systemId }
         )
         {
+            var remoteBackup = new JobSpec.BaseBackup(
+                remote,
+                SourceLeads: true,
+                isRequested,
+                Plain: leaderOnly,
+                systemId
+            );
             return Begin.Repair(
-                v,
-                new JobSpec.BaseBackup(remote, SourceLeads: true, asked, Plain: leaderOnly, identifier),
-                new(ReasonId.CloneFromRemote, new() { Node = remote.Name })
+                view,
+                remoteBackup,
+                new Reason(ReasonId.CloneFromRemote, new Facts { Node = remote.Name })
             );
         }
 
-        if (v.Cluster is not { LeaderMember: { ConnUrl: { } leaderUrl } leader } cluster || leader.Name == v.Self)
+        if (view.Cluster is not { LeaderMember: { ConnUrl: { } leaderUrl } leader } cluster || leader.Name == view.Self)
         {
             return null;
         }
 
-        var preferred = leaderOnly
-            ? []
-            : cluster.Members.Where(member => IsPreferred(v, member) && member.Name != leader.Name).ToArray();
-        var source = preferred.Length > 0 ? preferred[v.Dice % preferred.Length] : leader;
-        return Begin.Repair(
-            v,
-            new JobSpec.BaseBackup(
-                new(source.Name, source.ConnUrl ?? leaderUrl),
-                SourceLeads: source == leader,
-                asked,
-                Plain: leaderOnly,
-                cluster.Initialize ?? ""
-            ),
-            new(source == leader ? ReasonId.CloneFromLeader : ReasonId.CloneFromReplica, new() { Node = source.Name })
+        var source = leaderOnly ? leader : ChooseSource(view, cluster, leader);
+        var upstream = new Upstream(source.Name, source.ConnUrl ?? leaderUrl);
+        var backup = new JobSpec.BaseBackup(
+            upstream,
+            SourceLeads: source == leader,
+            isRequested,
+            Plain: leaderOnly,
+            cluster.Initialize ?? ""
         );
+        var reasonId = source == leader ? ReasonId.CloneFromLeader : ReasonId.CloneFromReplica;
+        return Begin.Repair(view, backup, new Reason(reasonId, new Facts { Node = source.Name }));
     }
 
-    /// <summary>From a backup, while nobody leads; null: no method can do that, or the last try has just failed.</summary>
-    public static Decision? MakeWithoutLeader(NodeView v) =>
-        v.Settings.CopiesWithoutLeader
-        && v.Cluster is { Leader: null, HasValidInitialize: true, Initialize: { } identifier }
-            ? Begin.Repair(
-                v,
-                new JobSpec.BaseBackup(null, SourceLeads: false, SystemIdentifier: identifier),
-                ReasonId.CloneWithoutLeader
-            )
-            : null;
+    /// <summary>Creates a replica from a backup while the cluster has no leader.</summary>
+    /// <returns>
+    /// Null if no replica creation method works without a leader, or during the backoff after a failure.
+    /// </returns>
+    public static Decision? MakeWithoutLeader(NodeView view)
+    {
+        if (
+            !view.Settings.CopiesWithoutLeader
+            || view.Cluster is not { Leader: null, HasValidInitialize: true, Initialize: { } systemId }
+        )
+        {
+            return null;
+        }
 
-    private static bool IsPreferred(NodeView v, Member member) =>
-        member.Tags.CloneFrom && member.IsRunning && member.ConnUrl is not null && member.Name != v.Self;
+        var job = new JobSpec.BaseBackup(Source: null, SourceLeads: false, SystemIdentifier: systemId);
+        return Begin.Repair(view, job, ReasonId.CloneWithoutLeader);
+    }
+
+    private static Member ChooseSource(NodeView view, ClusterState cluster, Member leader)
+    {
+        var cloneSources = cluster
+            .Members.Where(member => member is { Tags.CloneFrom: true, IsRunning: true, ConnUrl: not null })
+            .Where(member => member.Name != view.Self && member.Name != leader.Name)
+            .ToArray();
+        return cloneSources.Length > 0 ? cloneSources[view.Dice % cloneSources.Length] : leader;
+    }
 }

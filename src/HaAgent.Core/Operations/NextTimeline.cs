@@ -5,47 +5,62 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>The number of the timeline that a promotion begins: one that no server of this cluster has used (S7).</summary>
-/// <remarks>docs/adr/0015 tells why PostgreSQL's own choice is not enough.</remarks>
+/// <summary>
+/// Chooses the timeline ID for a promotion: one that no server of this cluster has used (invariant S7 of
+/// docs/invariants.md).
+/// </summary>
+/// <remarks>
+/// docs/adr/0015-timeline-numbers-are-used-once.md explains why PostgreSQL's own choice is not enough.
+/// </remarks>
 internal static class NextTimeline
 {
-    /// <summary>The store does not know the number that this node is about to take, or somebody has taken a higher one since.</summary>
+    /// <summary>
+    /// Returns whether an ID must be reserved in the DCS, because this node has none or a higher one has been reserved
+    /// since.
+    /// </summary>
     /// <remarks>
-    /// Not for longer than a <c>loop_wait</c> if the store denies it (its user may write Patroni's keys only): that must not leave the
-    /// cluster without a primary. A store that is silent denies nothing: another may lead before this node can write the number down.
+    /// If the DCS denies the write, for example because its user may write only Patroni's keys, the reservation is
+    /// skipped after one <c>loop_wait</c> so that the cluster gets a primary. It is not skipped if the DCS is
+    /// unavailable, because another member could then become leader before the ID is recorded.
     /// </remarks>
-    public static bool MustBeReserved(NodeView v) => !IsReserved(v) && !v.State.Promotion.MayGoWithoutNumber;
+    public static bool MustBeReserved(NodeView view) => !IsReserved(view) && !view.State.Promotion.MayGoWithoutNumber;
 
-    public static Decision Reserve(NodeView v) =>
-        new Decision.ReserveTimeline(Unused(v), new(ReasonId.TimelineReserved, new() { MyTimeline = Unused(v) }));
+    public static Decision Reserve(NodeView view)
+    {
+        var timeline = Unused(view);
+        return new Decision.ReserveTimeline(
+            timeline,
+            new Reason(ReasonId.TimelineReserved, new Facts { MyTimeline = timeline })
+        );
+    }
 
-    /// <summary>The number to promote to.</summary>
-    public static Timeline Of(NodeView v) => IsReserved(v) ? v.State.Promotion.Reserved : Unused(v);
+    /// <summary>Returns the timeline ID to promote to.</summary>
+    public static Timeline Of(NodeView view) => IsReserved(view) ? view.State.Promotion.Reserved : Unused(view);
 
-    private static bool IsReserved(NodeView v) =>
-        v.State.Promotion.Reserved.IsKnown && v.Cluster?.Timelines.Highest == v.State.Promotion.Reserved;
+    private static bool IsReserved(NodeView view) =>
+        view.State.Promotion.Reserved.IsKnown && view.Cluster?.Timelines.Highest == view.State.Promotion.Reserved;
 
-    // A number above the limit could not be read back from the DCS, so its reservation would never complete.
-    private static Timeline Unused(NodeView v) => new(Math.Min(HighestKnown(v).Value, Timeline.Limit - 1) + 1);
+    // An ID above the limit could not be read back from the DCS, so its reservation would never complete.
+    private static Timeline Unused(NodeView view) => new(Math.Min(HighestKnown(view).Value, Timeline.Limit - 1) + 1);
 
-    /// <summary>Also of members that are gone: a server that died as leader comes back with its timeline.</summary>
-    private static Timeline HighestKnown(NodeView v)
+    /// <summary>Includes members that have left, because a leader that died can return with its timeline.</summary>
+    private static Timeline HighestKnown(NodeView view)
     {
         var highest = Timeline.Max(
-            v.Timeline(),
-            v.State.Lineage.WroteOn,
-            v.Directory()?.Checkpoint.Timeline ?? default
+            view.Timeline(),
+            view.State.Lineage.WroteOn,
+            view.Directory()?.Checkpoint.Timeline ?? default
         );
-        highest = Timeline.Max(highest, Eligibility.NewestTimeline(v), v.State.Data.Record.Reached.Timeline);
-        foreach (var cluster in new[] { v.Cluster, v.State.Store.LastLed }.OfType<ClusterState>())
+        highest = Timeline.Max(highest, Eligibility.NewestTimeline(view), view.State.Data.Record.Reached.Timeline);
+        foreach (var cluster in new[] { view.Cluster, view.State.Store.LastLed }.OfType<ClusterState>())
         {
             highest = Timeline.Max(highest, cluster.Timelines.Highest, cluster.ClusterTimeline);
-            highest = cluster.Members.Aggregate(highest, (most, member) => Timeline.Max(most, member.Timeline));
+            highest = cluster.Members.Aggregate(highest, (max, member) => Timeline.Max(max, member.Timeline));
         }
 
-        return v
+        return view
             .State.Peers.Answers.Values.Select(reading => reading.Answer)
             .OfType<PeerAnswer.Answered>()
-            .Aggregate(highest, (most, peer) => Timeline.Max(most, peer.Timeline));
+            .Aggregate(highest, (max, peer) => Timeline.Max(max, peer.Timeline));
     }
 }

@@ -5,29 +5,37 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>A leader without the store asks this node to lead nowhere for a while.</summary>
+/// <summary>
+/// Handles <c>POST /failsafe</c>, in which a leader without DCS access asks this node to promise not to become leader
+/// for a limited time.
+/// </summary>
 internal static class PromiseToLeader
 {
-    /// <summary>Only who has no right to lead, and nothing under way to get one, can promise it. The rules of renewal hold the question back meanwhile.</summary>
-    public static Verdict Judge(NodeView v, NodeName asks)
+    /// <summary>Admits the request only if this node has no write authority and is not about to obtain it.</summary>
+    /// <remarks>Rule L05 delays this check while a request for the leader lock is pending.</remarks>
+    public static Verdict Evaluate(NodeView view, NodeName requester)
     {
-        if (!v.Settings.Failsafe)
+        if (!view.Settings.Failsafe)
         {
             return new Verdict.Refused(502, "failsafe mode is not enabled");
         }
 
-        if (v.MayBeWritable() || v.State.Server.IsBeingFenced)
+        if (view.MayBeWritable() || view.State.Server.IsBeingFenced)
         {
             return new Verdict.Refused(500, "Running as a leader");
         }
 
-        return v.HasKey()
-            || v.State.Leadership.Authority is not NodeAuthority.None
-            || v.State.Operation is { CreatesCluster: true }
-            || v.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap }
-                ? new Verdict.Refused(503, "About to run as a leader")
-            : v.LeaderIsAnother() && v.LeaderName() != asks
-                ? new Verdict.Refused(503, $"{v.LeaderName()} holds the leader key")
+        var hasAuthority = view.HasKey() || view.State.Leadership.Authority is not NodeAuthority.None;
+        var isBecomingPrimary =
+            view.State.Operation is { CreatesCluster: true }
+            || view.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap };
+        if (hasAuthority || isBecomingPrimary)
+        {
+            return new Verdict.Refused(503, "About to run as a leader");
+        }
+
+        return view.LeaderIsAnother() && view.LeaderName() != requester
+            ? new Verdict.Refused(503, $"{view.LeaderName()} holds the leader key")
             : new Verdict.Admitted();
     }
 }

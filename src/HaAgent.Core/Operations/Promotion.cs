@@ -1,141 +1,240 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules;
 using HaAgent.Core.Server;
 using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Operations;
 
 /// <summary>
-/// This node has the leader key, and its PostgreSQL is in recovery: ask the operator's <c>pre_promote</c> script, reserve the number of the new
-/// timeline, promote.
+/// Rules for a node that holds the leader lock while its server is in recovery: run the <c>pre_promote</c> script,
+/// reserve a timeline ID, and promote.
 /// </summary>
-/// <remarks>How far it has come is a part of the lease (<see cref="PromotionState"/>) and ends with it.</remarks>
+/// <remarks>The progress is kept in <see cref="PromotionState"/>, which is reset with the lease.</remarks>
 internal static class Promotion
 {
     /// <summary>
-    /// The script said no, or the promotion did not come off: others need not wait for this node. Also when its server has ended over it.
+    /// This rule also applies to a stopped server, because the server may have exited during the promotion.
     /// </summary>
-    public static readonly Rule GiveUp = new("R13", v => v.HasLease() && (v.HasKey() || !v.Running())
-            ? v.State.Promotion.Step switch
-            {
-                // Who refused gets no second chance before the others had theirs.
-                PromotionStep.Refused => new ReleaseLease(default, v.Settings.Ttl, ReasonId.PrePromoteRefused),
-                PromotionStep.CalledOff => new ReleaseLease(default, v.Settings.LoopWait, ReasonId.PrePromoteCalledOff),
-                PromotionStep.Failed => new ReleaseLease(
-                    default,
-                    v.Running() ? v.Settings.Ttl : v.Settings.LoopWait,
-                    ReasonId.PromoteFailed
-                ),
-                _ => null,
-            }
-            : null);
+    public static readonly Rule ReleaseAfterFailure = new(
+        "R13",
+        "Release the leader lock if the promotion or the pre_promote script failed or was canceled.",
+        ReleaseIfPromotionFailed
+    );
 
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        new("R10", v =>
-            v.HasKey() && (v.HasLease() || v.Paused()) && v.State.Server.IsPromotionIssued
-                ? new Wait(v.Paused() ? ReasonId.PauseWaitingToPromote : ReasonId.PromoteStillRunning)
-                : null
+        new("R10", "Wait for a promotion in progress to finish.", WaitForPromotion),
+        new(
+            "R12",
+            "Clear the request that names this node if its promotion or pre_promote script failed.",
+            ClearRequestAfterFailure
         ),
-        // Still there after the key was won, the request would have this node ask again at once.
-        new("R12", v =>
-            v.HasKey() && v.RequestNamesMe() && v.State.Promotion.Step is PromotionStep.Refused or PromotionStep.Failed
-                ? Switchover.Clear(
-                    v,
-                    v.State.Promotion.Step == PromotionStep.Failed ? ReasonId.PromoteFailed : ReasonId.PrePromoteRefused
-                )
-                : null
+        ReleaseAfterFailure,
+        Rule.Automatic("R15", "Release the leader lock if this node is not eligible to lead.", ReleaseIfIneligible),
+        new(
+            "R18",
+            "Before promoting a former standby cluster, receive the remaining WAL from its remote primary.",
+            ReceiveRemainingWal
         ),
-        GiveUp,
-        Rule.Automatic("R15", v =>
-            HoldsKey(v) && WhyNotLead.Barred(v) is { } why ? new ReleaseLease(default, v.Settings.Ttl, why) : null
+        new("R19", "Release the leader lock if the replica does not pass the write gate.", CheckWriteGate),
+        new("R20", "Run the pre_promote script, reserve the next timeline ID, and promote PostgreSQL.", Promote),
+        new(
+            "U70",
+            "During a pause, release the leader lock of a replica unless an operator has named this node.",
+            ReleaseIfPaused
         ),
-        // Each of those commits was acknowledged to a client, and nobody will bring them once this server is a primary.
-        new("R18", v =>
-            HoldsKey(v) && MayPromote(v) && v.State.FormerRemote is { } remote
-                ? new StartJob(
-                    new JobSpec.ReceiveRest(remote),
-                    new(ReasonId.RemoteMayHaveMore, new() { Node = remote.Name })
-                )
-                : null
-        ),
-        new("R19", v => HoldsKey(v) && MayPromote(v) ? WriteGate.BeforePromotion(v) : null),
-        // Only the holder of the key promotes, and not past the instant at which it would have to stop again (S3). The number is reserved before,
-        // so that a leader that dies at once has not taken it in secret.
-        new("R20", v => HoldsKey(v) && MayPromote(v)
-                ? Begin.WhenTooLate(v)
-                    ?? (
-                        MustAskScript(v)
-                            ? new StartJob(
-                                new JobSpec.PrePromote(
-                                    v.Settings.Commands.PrePromote,
-                                    Begin.StartTimeout(v),
-                                    RequestSeen(v)
-                                ),
-                                ReasonId.PrePromoteAsked
-                            )
-                        : NextTimeline.MustBeReserved(v) ? NextTimeline.Reserve(v)
-                        : !SyncView.CommitsWouldWait(v) ? new Wait(ReasonId.PromoteAwaitsCheckpointer)
-                        : new StartJob(
-                            new JobSpec.Promote(
-                                NextTimeline.Of(v),
-                                v.State.Leadership.Authority.FenceAt,
-                                SyncView.NamesToBeginWith(v)
-                            ),
-                            ReasonId.PromoteWonTheLease
-                        )
-                    )
-                : null),
-        new("U70", v => v.Paused() && v.HasKey()
-                ? v.RequestNamesMe()
-                    ? new Wait(ReasonId.PauseWaitingToPromote)
-                    : new ReleaseLease(default, v.Settings.LoopWait, ReasonId.PauseReleaseNotPrimary)
-                : null),
     ];
 
     /// <summary>
-    /// What the script is asked about will not come: the key is not held any more, the server is gone, or this node is not to lead after
-    /// all. Never true of a view in which it would be begun.
+    /// Returns whether a running <c>pre_promote</c> script can be canceled because no promotion will follow.
     /// </summary>
-    public static bool IsPointless(NodeView v, JobSpec.PrePromote asked) =>
-        !v.HasLease()
-        || v.LeaderIsAnother()
-        || v.Unlocked()
-        || !v.Running()
-        || WhyNotLead.Barred(v) is not null
-        || (v.GuardIsGone() && !v.Paused())
-        || IsForAnother(v, asked.Request)
-        || (v.Paused() && !v.RequestNamesMe() && AnotherIsPrimary(v));
+    /// <remarks>
+    /// This must be false for every view in which rule R20 starts the script. Otherwise the script would be started and
+    /// canceled in a loop.
+    /// </remarks>
+    public static bool IsPointless(NodeView view, JobSpec.PrePromote script)
+    {
+        var hasLostLock = !view.HasLease() || view.LeaderIsAnother() || view.Unlocked();
+        if (hasLostLock || !view.Running() || WhyNotLead.Barred(view) is not null)
+        {
+            return true;
+        }
 
-    private static bool HoldsKey(NodeView v) => v.HasKey() && v.HasLease();
+        if (HasNewRequestForAnotherMember(view, script.Request))
+        {
+            return true;
+        }
 
-    /// <summary>
-    /// Under pause only whom an operator has named, or where the script was asked before the pause and no other is primary: to stop there
-    /// would leave nobody.
-    /// </summary>
-    private static bool MayPromote(NodeView v) =>
-        !v.Paused()
-        || (
-            WhyNotLead.Barred(v) is null
-            && (v.RequestNamesMe() || (v.State.Promotion.Step == PromotionStep.Agreed && !AnotherIsPrimary(v)))
+        return view.Paused() ? !view.RequestNamesMe() && IsAnotherMemberPrimary(view) : view.GuardIsGone();
+    }
+
+    private static Decision? WaitForPromotion(NodeView view)
+    {
+        if (!view.HasKey() || !view.State.Server.IsPromotionIssued)
+        {
+            return null;
+        }
+
+        if (view.Paused())
+        {
+            return new Wait(ReasonId.PauseWaitingToPromote);
+        }
+
+        return view.HasLease() ? new Wait(ReasonId.PromoteStillRunning) : null;
+    }
+
+    private static Decision? ClearRequestAfterFailure(NodeView view)
+    {
+        if (!view.HasKey() || !view.RequestNamesMe())
+        {
+            return null;
+        }
+
+        // If the request stayed, this node would acquire the lock again right after releasing it.
+        return view.State.Promotion.Step switch
+        {
+            PromotionStep.Failed => SwitchoverRules.ClearRequest(view, ReasonId.PromoteFailed),
+            PromotionStep.Refused => SwitchoverRules.ClearRequest(view, ReasonId.PrePromoteRefused),
+            _ => null,
+        };
+    }
+
+    private static Decision? ReleaseIfPromotionFailed(NodeView view)
+    {
+        if (!view.HasLease() || (view.Running() && !view.HasKey()))
+        {
+            return null;
+        }
+
+        // Abstaining for a whole ttl gives the other candidates a chance before this node tries again.
+        var (ttl, loopWait) = (view.Settings.Ttl, view.Settings.LoopWait);
+        return view.State.Promotion.Step switch
+        {
+            PromotionStep.Refused => new ReleaseLease(Lsn.Unknown, ttl, ReasonId.PrePromoteRefused),
+            PromotionStep.CalledOff => new ReleaseLease(Lsn.Unknown, loopWait, ReasonId.PrePromoteCalledOff),
+            PromotionStep.Failed => new ReleaseLease(
+                Lsn.Unknown,
+                view.Running() ? ttl : loopWait,
+                ReasonId.PromoteFailed
+            ),
+            _ => null,
+        };
+    }
+
+    private static Decision? ReleaseIfIneligible(NodeView view)
+    {
+        if (!view.HoldsLock() || WhyNotLead.Barred(view) is not { } reason)
+        {
+            return null;
+        }
+
+        return new ReleaseLease(Lsn.Unknown, view.Settings.Ttl, reason);
+    }
+
+    private static Decision? ReceiveRemainingWal(NodeView view)
+    {
+        if (!MayPromote(view) || view.State.FormerRemote is not { } remote)
+        {
+            return null;
+        }
+
+        // The remote primary may have acknowledged commits that cannot be received after the promotion.
+        var reason = new Reason(ReasonId.RemoteMayHaveMore, new Facts { Node = remote.Name });
+        return new StartJob(new JobSpec.ReceiveRest(remote), reason);
+    }
+
+    private static Decision? CheckWriteGate(NodeView view) => MayPromote(view) ? WriteGate.BeforePromotion(view) : null;
+
+    private static Decision? Promote(NodeView view)
+    {
+        if (!MayPromote(view))
+        {
+            return null;
+        }
+
+        if (Begin.WhenTooLate(view) is { } wait)
+        {
+            return wait;
+        }
+
+        var script = view.Settings.Commands.PrePromote;
+        if (!script.IsEmpty && view.State.Promotion.Step != PromotionStep.Agreed)
+        {
+            var requestVersion = view.Cluster?.Failover.Version ?? DcsVersion.Absent;
+            return new StartJob(
+                new JobSpec.PrePromote(script, Begin.StartTimeout(view), requestVersion),
+                ReasonId.PrePromoteAsked
+            );
+        }
+
+        // Reserve the ID first, so that the cluster knows it even if this node dies right after the promotion.
+        if (NextTimeline.MustBeReserved(view))
+        {
+            return NextTimeline.Reserve(view);
+        }
+
+        if (!SyncView.CommitsWouldWait(view))
+        {
+            return new Wait(ReasonId.PromoteAwaitsCheckpointer);
+        }
+
+        var job = new JobSpec.Promote(
+            NextTimeline.Of(view),
+            view.State.Leadership.Authority.FenceAt,
+            SyncView.NamesToBeginWith(view)
+        );
+        return new StartJob(job, ReasonId.PromoteWonTheLease);
+    }
+
+    private static Decision? ReleaseIfPaused(NodeView view)
+    {
+        if (!view.Paused() || !view.HasKey())
+        {
+            return null;
+        }
+
+        return view.RequestNamesMe()
+            ? new Wait(ReasonId.PauseWaitingToPromote)
+            : new ReleaseLease(Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotPrimary);
+    }
+
+    /// <summary>Only the holder of the leader lock may promote (invariant S3 of docs/invariants.md).</summary>
+    private static bool MayPromote(NodeView view)
+    {
+        if (!view.HoldsLock())
+        {
+            return false;
+        }
+
+        if (!view.Paused())
+        {
+            return true;
+        }
+
+        // During a pause, an operator must have named this node. The exception is a promotion that pre_promote has
+        // already approved: abandoning it would leave the cluster without a primary.
+        var isAlreadyApproved = view.State.Promotion.Step == PromotionStep.Agreed && !IsAnotherMemberPrimary(view);
+        return WhyNotLead.Barred(view) is null && (view.RequestNamesMe() || isAlreadyApproved);
+    }
+
+    /// <summary>During a pause, an operator can start a primary by hand, and it is not fenced.</summary>
+    private static bool IsAnotherMemberPrimary(NodeView view) =>
+        view.Cluster is { } cluster
+        && cluster.Members.Any(member =>
+            member.Name != view.Self && member is { IsRunning: true, IsPrimaryByRole: true }
         );
 
-    /// <summary>There is one, and it was not asked under this lease.</summary>
-    private static bool MustAskScript(NodeView v) =>
-        !v.Settings.Commands.PrePromote.IsEmpty && v.State.Promotion.Step != PromotionStep.Agreed;
+    private static bool HasNewRequestForAnotherMember(NodeView view, DcsVersion versionAtStart)
+    {
+        if (view.Request() is not { } request || request.Version == versionAtStart || request.Candidate == view.Self)
+        {
+            return false;
+        }
 
-    /// <summary>In a pause no fence ends it: an operator may have started it by hand.</summary>
-    private static bool AnotherIsPrimary(NodeView v) =>
-        v.Cluster is { } cluster
-        && cluster.Members.Any(member => member.Name != v.Self && member is { IsRunning: true, IsPrimaryByRole: true });
-
-    private static bool IsForAnother(NodeView v, DcsVersion seen) =>
-        v.Request() is { } request
-        && request.Version != seen
-        && request.Candidate != v.Self
-        && (request.Leader == v.Self || (request.Leader.IsNobody && !request.Candidate.IsNobody));
-
-    private static DcsVersion RequestSeen(NodeView v) => v.Cluster?.Failover.Version ?? DcsVersion.Absent;
+        return request.Leader == view.Self || (request.Leader.IsNobody && !request.Candidate.IsNobody);
+    }
 }

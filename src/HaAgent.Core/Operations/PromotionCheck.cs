@@ -3,7 +3,9 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary><c>POST /check-promotion</c>: would the promotion of this standby cluster lose commits?</summary>
+/// <summary>
+/// Handles <c>POST /check-promotion</c>, which reports whether promoting this standby cluster would lose commits.
+/// </summary>
 internal static class PromotionCheck
 {
     public static Verdict Judge(NodeView view)
@@ -13,16 +15,16 @@ internal static class PromotionCheck
             return new Verdict.Refused(503, $"{view.Self} is not a running standby leader");
         }
 
-        // While the source is down, timeline comparisons repeat and each runs into its timeout.
+        // While the source is down, timeline comparisons run back to back and each one times out.
         if (view.Job is { CancelRequested: false, Spec: JobSpec.Compare })
         {
             return new Verdict.CancelJobFirst();
         }
 
-        return Requests.WhyBusy(view) ?? new Verdict.Admitted();
+        return RequestAdmission.CheckBusy(view) ?? new Verdict.Admitted();
     }
 
-    /// <summary>The HTTP status and text for the result of the job.</summary>
+    /// <summary>Converts the result of the check job to an HTTP status and a response text.</summary>
     public static (int Code, string Text) Answer(JobResult result) =>
         result switch
         {

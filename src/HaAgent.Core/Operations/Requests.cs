@@ -1,73 +1,59 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
 using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>An operator waits for an answer: admitted, or refused with the sentence that tools know.</summary>
+/// <summary>Admits or rejects the requests that arrive through the REST API.</summary>
 internal static class Requests
 {
-    public static readonly ImmutableArray<Rule> Rules = [new("Q50", v => v.Requests.FirstOrDefault(request =>
-                !request.Admitted
-            )
-                is { } next
-                ? Judge(v, next) switch
-                {
-                    Verdict.Refused refused => new Refuse(
-                        next.Id,
-                        refused.Code,
-                        refused.Text,
-                        new(ReasonId.RequestRefused, new() { Text = refused.Text })
-                    ),
-                    Verdict.AskFirst ask when v.State.Peers.AskingSince is null => new AskPeers(
-                        ask.Peers,
-                        Candidates.Timeout,
-                        ReasonId.RequestCheckPeers
-                    ),
-                    Verdict.CancelJobFirst when v.Job is { } job && next.Request is OperatorRequest.CheckPromotion =>
-                        new CancelJob(job.Id, new(ReasonId.PromotionCheckCancelsJob, new() { Text = job.Label })),
-                    Verdict.CancelJobFirst when v.Job is { } job => new CancelJob(
-                        job.Id,
-                        new(ReasonId.ReinitCancelsJob, new() { Text = job.Label })
-                    ),
-                    Verdict.Admitted when next.Request is OperatorRequest.Promise { To: var leader } => new Admit(
-                        next.Id,
-                        new(ReasonId.PromiseAdmitted, new() { Node = leader })
-                    ),
-                    Verdict.Admitted => new Admit(next.Id, ReasonId.RequestAdmitted),
-                    _ => null,
-                }
-                : null)];
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new(
+            "Q50",
+            "Admit or reject the oldest waiting request, after polling members or canceling a job if necessary.",
+            HandleNextRequest
+        ),
+    ];
 
-    private static Verdict Judge(NodeView v, RequestView next) =>
-        next.Request switch
-        {
-            OperatorRequest.Reload => new Verdict.Admitted(),
-            OperatorRequest.ScheduleRestart => Schedule.JudgePlan(v),
-            OperatorRequest.CancelRestart => Schedule.JudgeCancellation(v),
-            OperatorRequest.Promise promise => PromiseToLeader.Judge(v, promise.To),
-            _ when v.StoreIsSilent() => new Verdict.Refused(503, "DCS is not accessible"),
-            OperatorRequest.Reinitialize reinit => Reinitialization.Judge(v, reinit.Force),
-            OperatorRequest.Restart restart => Restart.Judge(v, restart.Filter),
-            OperatorRequest.CheckPromotion => PromotionCheck.Judge(v),
-            _ => SwitchoverChecks.Judge(v, next),
-        };
-
-    /// <summary>What is under way with the local server, as tools know it; null: nothing.</summary>
-    /// <param name="force">For a new copy that does not wait for a restart or for another new copy.</param>
-    public static Verdict? WhyBusy(NodeView v, bool force = false)
+    private static Decision? HandleNextRequest(NodeView view)
     {
-        if (v.Job is { CancelRequested: true })
+        if (view.Requests.FirstOrDefault(request => !request.Admitted) is not { } next)
         {
-            return new Verdict.NotYet();
+            return null;
         }
 
-        var busy =
-            v.Job is { } job ? job.Label
-            : v.State.Server.IsBeingFenced ? "demote"
-            : force && v.State.Operation is Reinitialization or Restart { IsStopped: true } ? null
-            : v.State.Operation?.Label;
-        return busy is null ? null : new Verdict.Refused(503, $"{busy} already in progress");
+        return RequestAdmission.Evaluate(view, next) switch
+        {
+            Verdict.Refused refusal => Reject(next, refusal),
+            Verdict.AskFirst poll when view.State.Peers.AskingSince is null => new AskPeers(
+                poll.Peers,
+                Candidates.Timeout,
+                ReasonId.RequestCheckPeers
+            ),
+            Verdict.CancelJobFirst when view.Job is { } job => CancelJobFor(next, job),
+            Verdict.Admitted => Accept(next),
+            _ => null,
+        };
     }
+
+    private static Refuse Reject(RequestView request, Verdict.Refused refusal)
+    {
+        var reason = new Reason(ReasonId.RequestRefused, new Facts { Text = refusal.Text });
+        return new Refuse(request.Id, refusal.Code, refusal.Text, reason);
+    }
+
+    private static CancelJob CancelJobFor(RequestView request, JobView job)
+    {
+        var reasonId =
+            request.Request is OperatorRequest.CheckPromotion
+                ? ReasonId.PromotionCheckCancelsJob
+                : ReasonId.ReinitCancelsJob;
+        return new CancelJob(job.Id, new Reason(reasonId, new Facts { Text = job.Label }));
+    }
+
+    private static Admit Accept(RequestView request) =>
+        request.Request is OperatorRequest.Promise { To: var leader }
+            ? new Admit(request.Id, new Reason(ReasonId.PromiseAdmitted, new Facts { Node = leader }))
+            : new Admit(request.Id, ReasonId.RequestAdmitted);
 }

@@ -1,24 +1,24 @@
-using System.Collections.Immutable;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
-using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>A restart of PostgreSQL that an operator asked for: stop in order, then start as what it was.</summary>
-/// <param name="RequestId">Of whoever waits for its end; 0: nobody does.</param>
-/// <param name="AsPrimary">What the server was when it was asked for.</param>
-/// <param name="Timeout">How long the start may take; null: <c>primary_start_timeout</c>.</param>
+/// <summary>
+/// A restart of PostgreSQL at an operator's request: a clean shutdown, followed by a start in the same role.
+/// </summary>
+/// <param name="RequestId">The request that waits for the result, or 0 for a scheduled restart.</param>
+/// <param name="AsPrimary">Whether the server was the primary when the restart began.</param>
+/// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
 public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) : Operation
 {
-    /// <summary>The server has ended: it is to be started.</summary>
+    /// <summary>Whether the server has stopped, so that only the start remains.</summary>
     public bool IsStopped { get; private init; }
 
-    /// <summary>Of the postmaster that is to end; 0: none ran.</summary>
+    /// <summary>The PID of the postmaster to stop, or 0 if none was running.</summary>
     public int Pid { get; private init; }
 
-    /// <summary>How it ended; null: it is under way.</summary>
+    /// <summary>The result, or null while the restart is in progress.</summary>
     public RestartOutcome? Outcome { get; private init; }
 
     public override string Label => JobSpec.Restart;
@@ -29,25 +29,37 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
 
     public override bool IsOver => Outcome is not null;
 
-    public override PostgresState? StateToShow(NodeView v) =>
-        !v.Running() || v.Job is { Label: JobSpec.Restart } ? PostgresState.Restarting : null;
+    public override PostgresState? StateToShow(NodeView view) =>
+        !view.Running() || view.Job is { Label: JobSpec.Restart } ? PostgresState.Restarting : null;
 
-    /// <summary>May it begin?</summary>
-    internal static Verdict Judge(NodeView v, RestartFilter filter)
+    /// <summary>Creates the operation for an admitted request, or for a scheduled restart that is due.</summary>
+    public static Restart Of(NodeView view, long requestId, TimeSpan? timeout)
     {
-        if (!filter.Matches(v))
+        var asPrimary = view.Running() ? view.IsPrimary() : view.HasLease() && view.Settings.Standby is null;
+        return new Restart(requestId, asPrimary, timeout)
+        {
+            IsStopped = !view.Running(),
+            Pid = view.Postgres.Process is ServerProcess.Running { Pid: var pid } ? pid : 0,
+        };
+    }
+
+    /// <summary>Decides whether a restart may start.</summary>
+    internal static Verdict Evaluate(NodeView view, RestartFilter filter)
+    {
+        if (!MatchesFilter(view, filter))
         {
             return new Verdict.Refused(503, "restart conditions are not satisfied");
         }
 
-        if (Requests.WhyBusy(v) is { } busy)
+        if (RequestAdmission.CheckBusy(view) is { } busy)
         {
             return busy;
         }
 
-        // Another may have been promoted meanwhile: to start this one as primary is the operator's own deed.
-        var wasPrimary = !v.Running() && v.Directory() is { HasStandbySignal: false };
-        if (!v.HasLease() && (v.MayBeWritable() || (v.Paused() && wasPrimary)))
+        // Another member may have been promoted, so the agent does not start a primary without the lease.
+        var isStoppedPrimary = !view.Running() && view.Directory() is { HasStandbySignal: false };
+        var wouldStartAsPrimary = view.MayBeWritable() || (view.Paused() && isStoppedPrimary);
+        if (wouldStartAsPrimary && !view.HasLease())
         {
             return new Verdict.Refused(
                 503,
@@ -55,107 +67,72 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             );
         }
 
-        return v.Running() || v.MayBeStarted()
-            ? new Verdict.Admitted()
-            : new Verdict.Refused(
+        if (!view.Running() && !view.MayBeStarted())
+        {
+            return new Verdict.Refused(
                 503,
                 "restart failed: PostgreSQL cannot be started from this data directory (see the member's log); it may need a reinitialize"
             );
+        }
+
+        return new Verdict.Admitted();
     }
 
-    /// <summary>An admitted request, or a scheduled one whose time has come.</summary>
-    /// <param name="requestId">0: nobody waits for its end.</param>
-    public static Restart Of(NodeView v, long requestId, TimeSpan? timeout) =>
-        new(requestId, AsPrimary: v.Running() ? v.IsPrimary() : v.HasLease() && v.Settings.Standby is null, timeout)
-        {
-            IsStopped = !v.Running(),
-            Pid = v.Postgres.Process is ServerProcess.Running { Pid: var pid } ? pid : 0,
-        };
+    /// <summary>Returns whether the local server meets all conditions of the request.</summary>
+    internal static bool MatchesFilter(NodeView view, RestartFilter filter)
+    {
+        var version = view.Postgres.ServerVersion;
+        var matchesRole = filter.Role is not { } role || PublishedState.Role(view) == role;
+        var matchesVersion = filter.OlderThan == 0 || (version > 0 && version < filter.OlderThan);
+        var matchesPendingRestart = !filter.Pending || view.State.Server.PendingRestart.Length > 0;
+        return matchesRole && matchesVersion && matchesPendingRestart;
+    }
 
-    /// <summary>
-    /// The stop. The start comes from the rules for a stopped server, which know what else has to be done first; only in a pause it comes from here.
-    /// </summary>
-    internal static readonly ImmutableArray<Rule> Rules =
-    [
-        new("O18", v =>
-            v.State.Operation is Restart { IsStopped: false } && SyncRelease.Until(v) is { } until
-                ? new Wait(ReasonId.AwaitsSyncRelease, until)
-                : null
-        ),
-        new("O20", v =>
-            v.State.Operation is Restart { IsStopped: false }
-            && v.Running()
-            && v.Directory() is not null
-            && !v.Guard.Fired
-                ? new StartJob(
-                    new JobSpec.StopForRestart(
-                        Checkpoint: v.IsPrimary(),
-                        v.IsPrimary() ? Switchover.StopLimit(v) : null
-                    ),
-                    ReasonId.RestartBegins
-                )
-                : null
-        ),
-        // If the lease was lost on the way, it comes up as a standby, which does no harm and can be promoted; but not while the store is silent.
-        new("O30", v => v.State.Operation is Restart { IsStopped: true } restart
-            && v.Paused()
-            && !v.Running()
-            && v.MayBeStarted()
-            && !v.Guard.Fired
-                ? restart.AsPrimary && v.HasLease()
-                    ? Begin.Primary(v, Begin.StartTimeout(v), JobSpec.Restart, ReasonId.RestartStarts)
-                    : restart.AsPrimary && v.StoreIsSilent()
-                        ? null
-                        : new StartJob(
-                            new JobSpec.StartReplica(v.Upstream(), Begin.StartTimeout(v), JobSpec.Restart),
-                            ReasonId.RestartStarts
-                        )
-                : null),
-    ];
-
-    internal override Operation? After(NodeEvent happened, NodeState state) =>
-        happened switch
+    internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
+        nodeEvent switch
         {
-            Observed { Seen: { Job: null } seen } => AfterLook(seen with { State = state }),
+            Observed { Seen: { Job: null } view } => AfterObservation(view with { State = state }),
             JobEnded { Job: JobSpec.StopForRestart, Result: JobResult.Done } => this with { IsStopped = true },
-            JobEnded { Job: JobSpec.StopForRestart } => Ended(RestartOutcome.Failed),
-            JobEnded
-            {
-                Job: JobSpec.StartPrimary or JobSpec.StartReplica,
-                Result: JobResult.Started { Outcome: StartOutcome.TooLate }
-            } => this, // tried again, under another lease
-            JobEnded { Job: JobSpec.StartPrimary or JobSpec.StartReplica } ended => Ended(
-                AsPrimary == ended.Job is JobSpec.StartPrimary ? OutcomeOf(ended.Result) : RestartOutcome.Failed
-            ),
+            JobEnded { Job: JobSpec.StopForRestart } => WithOutcome(RestartOutcome.Failed),
+            JobEnded { Job: JobSpec.StartPrimary or JobSpec.StartReplica } ended => AfterStart(ended),
             _ => this,
         };
 
-    private Restart AfterLook(NodeView v)
+    private Restart AfterObservation(NodeView view)
     {
-        // Fenced, or told to end: the server that was to be restarted is not that server any more.
-        var isPointless =
-            v.State.Server.IsBeingFenced
-            || v.State.ShutdownRequested
-            || v.Guard.Fired
-            || (IsStopped && !v.Running() && !v.MayBeStarted());
-        var startedBySomebody = IsStopped && v.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid != Pid;
-        return isPointless ? Ended(RestartOutcome.Failed)
-            : startedBySomebody ? Ended(RestartOutcome.Done)
-            : this with { IsStopped = IsStopped || !v.Running() };
+        var isInterrupted = view.State.Server.IsBeingFenced || view.State.ShutdownRequested || view.Guard.Fired;
+        var cannotStart = IsStopped && !view.Running() && !view.MayBeStarted();
+        if (isInterrupted || cannotStart)
+        {
+            return WithOutcome(RestartOutcome.Failed);
+        }
+
+        var wasStartedExternally =
+            IsStopped && view.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid != Pid;
+        return wasStartedExternally
+            ? WithOutcome(RestartOutcome.Done)
+            : this with
+            {
+                IsStopped = IsStopped || !view.Running(),
+            };
     }
 
-    private Restart Ended(RestartOutcome outcome) => this with { Outcome = outcome };
-
-    private static RestartOutcome OutcomeOf(JobResult result) =>
-        result switch
+    private Restart AfterStart(JobEnded ended)
+    {
+        var isExpectedRole = AsPrimary == (ended.Job is JobSpec.StartPrimary);
+        return (ended.Result as JobResult.Started)?.Outcome switch
         {
-            JobResult.Started { Outcome: StartOutcome.Running } => RestartOutcome.Done,
-            JobResult.Started { Outcome: StartOutcome.StillStarting } => RestartOutcome.StillStarting,
-            _ => RestartOutcome.Failed,
+            StartOutcome.TooLate => this, // The start is retried after the lease has been renewed.
+            StartOutcome.Running when isExpectedRole => WithOutcome(RestartOutcome.Done),
+            StartOutcome.StillStarting when isExpectedRole => WithOutcome(RestartOutcome.StillStarting),
+            _ => WithOutcome(RestartOutcome.Failed),
         };
+    }
+
+    private Restart WithOutcome(RestartOutcome outcome) => this with { Outcome = outcome };
 }
 
-/// <summary>How a restart ended.</summary>
+/// <summary>The result of a <see cref="Restart"/>.</summary>
 public enum RestartOutcome
 {
     Done,

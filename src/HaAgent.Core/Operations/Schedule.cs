@@ -5,53 +5,72 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>A restart that an operator has planned for later. It is no operation yet, and may stand beside one.</summary>
+/// <summary>Starts or drops a scheduled restart. Until it starts, it does not prevent other operations.</summary>
 internal static class Schedule
 {
-    /// <summary>May another one be planned?</summary>
-    public static Verdict JudgePlan(NodeView v) =>
-        v.Paused() ? new Verdict.Refused(500, "Can't schedule restart in the paused state")
-        : v.State.ScheduledRestart is not null ? new Verdict.Refused(409, "Another restart is already scheduled")
-        : new Verdict.Admitted();
-
-    public static Verdict JudgeCancellation(NodeView v) =>
-        v.State.ScheduledRestart is null
-            ? new Verdict.Refused(404, "no restarts are scheduled")
-            : new Verdict.Admitted();
-
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        new("O10", v =>
-            v.State.ScheduledRestart is { } plan && WhyDropped(v, plan) is { } why
-                ? new EndSchedule(
-                    Restart: false,
-                    new(ReasonId.ScheduledRestartDropped, new() { Text = IsoTime.Text(plan.At), OtherText = why })
-                )
-                : null
+        new(
+            "O10",
+            "Drop the scheduled restart if it is overdue, PostgreSQL has restarted, or its conditions are not met.",
+            DropIfObsolete
         ),
-        new("O15", v =>
-            v.State.ScheduledRestart is { } plan && v.Utc >= plan.At && MayRestart(v)
-                ? new EndSchedule(
-                    Restart: true,
-                    new(ReasonId.ScheduledRestartDue, new() { Text = IsoTime.Text(plan.At) })
-                )
-                : null
-        ),
+        new("O15", "Start the scheduled restart when it is due.", StartWhenDue),
     ];
 
-    /// <summary>Null: it is carried out, or may be yet.</summary>
-    private static string? WhyDropped(NodeView v, ScheduledRestart plan) =>
-        plan.PostmasterStart is { } then && v.Sql()?.PostmasterStartTime is { } now && now != then
-            ? "PostgreSQL was restarted meanwhile"
-        : v.Utc > plan.At + v.ScheduleSlack() ? "it is late by more than one and a half loop_wait"
-        : v.Utc >= plan.At && MayRestart(v) && !plan.Filter.Matches(v) ? "restart conditions are not satisfied"
-        : null;
+    private static Decision? DropIfObsolete(NodeView view)
+    {
+        if (view.State.ScheduledRestart is not { } restart || FindReasonToDrop(view, restart) is not { } explanation)
+        {
+            return null;
+        }
 
-    /// <summary>Not while nobody leads: this node may be needed. Nor by the clock alone during a pause.</summary>
-    private static bool MayRestart(NodeView v) =>
-        !v.Paused()
-        && !v.LeaderName().IsNobody
-        && v.Running()
-        && v.State is { Operation: null, Server.IsBeingFenced: false }
-        && (!v.MayBeWritable() || v.HasLease());
+        var facts = new Facts { Text = IsoTime.Text(restart.At), OtherText = explanation };
+        return new EndSchedule(Restart: false, new Reason(ReasonId.ScheduledRestartDropped, facts));
+    }
+
+    private static Decision? StartWhenDue(NodeView view)
+    {
+        if (view.State.ScheduledRestart is not { } restart || view.Utc < restart.At || !MayRestart(view))
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.ScheduledRestartDue, new Facts { Text = IsoTime.Text(restart.At) });
+        return new EndSchedule(Restart: true, reason);
+    }
+
+    /// <summary>Returns an explanation for the log, or null if the restart stays scheduled.</summary>
+    private static string? FindReasonToDrop(NodeView view, ScheduledRestart restart)
+    {
+        if (
+            restart.PostmasterStart is { } expectedStart
+            && view.Sql()?.PostmasterStartTime is { } actualStart
+            && actualStart != expectedStart
+        )
+        {
+            return "PostgreSQL was restarted meanwhile";
+        }
+
+        if (view.Utc > restart.At + view.ScheduleSlack())
+        {
+            return "it is overdue by more than 1.5 * loop_wait";
+        }
+
+        var isDue = view.Utc >= restart.At && MayRestart(view);
+        return isDue && !Restart.MatchesFilter(view, restart.Filter) ? "restart conditions are not satisfied" : null;
+    }
+
+    private static bool MayRestart(NodeView view)
+    {
+        // Scheduled actions do not start during a pause. Without a leader, this node may be needed in the election.
+        if (view.Paused() || view.LeaderName().IsNobody)
+        {
+            return false;
+        }
+
+        var isIdle = view.State is { Operation: null, Server.IsBeingFenced: false };
+        var isPrimaryWithoutLease = view.MayBeWritable() && !view.HasLease();
+        return view.Running() && isIdle && !isPrimaryWithoutLease;
+    }
 }

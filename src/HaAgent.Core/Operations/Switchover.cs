@@ -8,44 +8,53 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Operations;
 
 /// <summary>
-/// Hands leadership to another member. The leader checks the request (<c>Switchover.Request.cs</c>) and stops its server in order. Who has
-/// everything up to its end gets the key (<c>Switchover.HandOver.cs</c>), and the old primary follows.
+/// The transfer of the leader lock to another member. The leader shuts down its server cleanly, releases the lock when
+/// a candidate has all WAL, and then starts as a replica.
 /// </summary>
-/// <remarks>docs/operations.md shows what an operator sees; docs/safety.md tells why no commit is lost.</remarks>
-/// <param name="Candidate">Who is to take over; nobody: whoever is fit to.</param>
-/// <param name="ForShutdown">Nobody asked for it: the agent is to end.</param>
-public sealed partial record Switchover(NodeName Candidate, bool ForShutdown) : Operation
+/// <remarks>docs/operations.md describes the procedure, and docs/safety.md explains why no commit is lost.</remarks>
+/// <param name="Candidate">
+/// The member that should take over, or <see cref="NodeName.Nobody"/> for any eligible member.
+/// </param>
+/// <param name="ForShutdown">
+/// True if the handover was caused by the shutdown of the agent rather than by a request.
+/// </param>
+public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operation
 {
     public SwitchoverStep Step { get; private init; }
 
-    /// <summary>A manual failover: the operator has said who is to lead, whatever it lacks.</summary>
-    public bool IsFailover { get; private init; }
+    /// <summary>Whether this is a manual failover, whose candidate need not be a synchronous standby.</summary>
+    public bool IsFailover { get; internal init; }
 
-    /// <summary>Since when the server is down; null while it is being stopped.</summary>
+    /// <summary>When the shutdown completed, or null while the server is stopping.</summary>
     public Instant? ShutDownAt { get; private init; }
 
-    /// <summary>Behind the last record that a replica needs. Known once the server is down.</summary>
+    /// <summary>The LSN that a candidate must have reached. It is unknown until the server has shut down.</summary>
     public Lsn FinalPosition { get; private init; }
 
-    /// <summary>Behind the last record of all, that of the shutdown: nobody has more than this of the same history. Unknown: it was not read.</summary>
+    /// <summary>
+    /// The LSN after the shutdown checkpoint, or unknown if it could not be read. No server on the same timeline can be
+    /// beyond it.
+    /// </summary>
     public Lsn End { get; private init; }
 
-    /// <summary>The one on which the server was stopped.</summary>
+    /// <summary>The timeline on which the server shut down.</summary>
     public Timeline Timeline { get; private init; }
 
-    /// <summary>Who streamed from the server until it stopped.</summary>
+    /// <summary>The members that were streaming from the server when it stopped.</summary>
     public ImmutableArray<NodeName> Streamed { get; private init; } = [];
 
     public override string Label => "switchover: demote";
 
     public override Instant? DownSince => ShutDownAt;
 
-    /// <summary>As long as this node has the key, tools are to see a leader.</summary>
-    public override PostgresRole? RoleToShow(NodeView v) =>
+    /// <summary>
+    /// The role stays <c>primary</c> while this node holds the lock, so that monitoring tools see a leader.
+    /// </summary>
+    public override PostgresRole? RoleToShow(NodeView view) =>
         Step == SwitchoverStep.Confirming ? PostgresRole.Primary : null;
 
-    internal override Operation? After(NodeEvent happened, NodeState state) =>
-        happened switch
+    internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
+        nodeEvent switch
         {
             JobEnded { Job: JobSpec.StopForHandOver, Result: JobResult.Down down, At: var at } => this with
             {
@@ -66,46 +75,47 @@ public sealed partial record Switchover(NodeName Candidate, bool ForShutdown) : 
                 Job: JobSpec.StartPrimary,
                 Result: JobResult.Started { Outcome: not StartOutcome.TooLate } or JobResult.Failed
             } => null,
-            KeyBeingReleased when Step != SwitchoverStep.Stopping => Released(),
+            KeyBeingReleased when Step != SwitchoverStep.Stopping => AfterRelease(),
 
-            // From here on it is a server like any other: what was said of the one before must not keep it from being fenced.
+            // The server is an ordinary primary again. The earlier shutdown must not exempt it from fencing.
             AboutToBecomeWritable => null,
-            Observed { Seen: var seen } => AfterLook(seen with { State = state }),
+            Observed { Seen: var view } => AfterObservation(view with { State = state }),
             _ => this,
         };
 
-    private Switchover? AfterLook(NodeView v) =>
-        Step == SwitchoverStep.Stopping
-            ? v.Job is null
-                ? null
-                : this
-            : v.Running() && !v.IsShuttingDown()
-                ? null // started since, by us or by somebody: there is nothing left to hand over
-                : v.State.Leadership.Authority is NodeAuthority.None
-                    ? Released() // without the key neither
-                    : this;
+    private Switchover? AfterObservation(NodeView view)
+    {
+        if (Step == SwitchoverStep.Stopping)
+        {
+            return view.Job is null ? null : this;
+        }
 
-    /// <summary>A server that did not stop in order has nothing to wait for then: it is repaired like any other.</summary>
-    private Switchover? Released() =>
+        // The server has been started again, by the agent or by hand, so there is nothing left to hand over.
+        if (view.Running() && !view.IsShuttingDown())
+        {
+            return null;
+        }
+
+        return view.State.Leadership.Authority is NodeAuthority.None ? AfterRelease() : this;
+    }
+
+    /// <summary>After an unclean shutdown the operation ends here, and the usual rules repair the server.</summary>
+    private Switchover? AfterRelease() =>
         Step == SwitchoverStep.Broken ? null : this with { Step = SwitchoverStep.Released };
-
-    /// <summary>Without a limit the stop takes as long as it takes, and the operator reads what it waits for.</summary>
-    internal static TimeSpan? StopLimit(NodeView v) =>
-        v.Settings.PrimaryStopTimeout > TimeSpan.Zero ? v.Settings.PrimaryStopTimeout : null;
 }
 
-/// <summary>How far a switchover has come.</summary>
+/// <summary>The progress of a <see cref="Switchover"/>.</summary>
 public enum SwitchoverStep
 {
-    /// <summary>The server writes its last records.</summary>
+    /// <summary>The primary is shutting down.</summary>
     Stopping,
 
-    /// <summary>It is down, and this node still has the key: it is for who has everything.</summary>
+    /// <summary>The primary has shut down. This node holds the lock until a candidate confirms the final LSN.</summary>
     Confirming,
 
-    /// <summary>The key was given away: the server is to come up as a replica.</summary>
+    /// <summary>The lock has been released, and the server will start as a replica.</summary>
     Released,
 
-    /// <summary>The server did not stop in order: nobody can be shown to have everything but this node.</summary>
+    /// <summary>The shutdown was not clean, so no other member can be shown to have all WAL.</summary>
     Broken,
 }

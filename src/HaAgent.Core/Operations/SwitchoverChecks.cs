@@ -8,30 +8,43 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>May an immediate switchover or failover be tried now? Codes and sentences as tools know them. Pure.</summary>
+/// <summary>
+/// Decides whether a switchover or failover request from the REST API is admitted. The status codes and texts are
+/// Patroni's.
+/// </summary>
 internal static class SwitchoverChecks
 {
-    public static Verdict Judge(NodeView v, RequestView request) =>
-        (UnderWay(v), request.Request) switch
+    private const string SwitchoverAction = "switchover";
+    private const string FailoverAction = "failover";
+
+    public static Verdict Evaluate(NodeView view, RequestView request)
+    {
+        // A second request would change the candidate of the first one.
+        if (GetActionInProgress(view) is { } action)
         {
-            // One wins, and the other is told why: a second request would change whom the first hands over to.
-            ({ } busy, _) => new Verdict.Refused(503, $"{busy} already in progress"),
-            (_, OperatorRequest.Switchover { At: not null }) when v.Paused() => new Verdict.Refused(
+            return new Verdict.Refused(503, $"{action} already in progress");
+        }
+
+        return request.Request switch
+        {
+            OperatorRequest.Switchover { At: not null } when view.Paused() => new Verdict.Refused(
                 400,
                 "Can't schedule switchover in the paused state"
             ),
-            (_, OperatorRequest.Switchover { At: not null }) => new Verdict.Admitted(), // whether it is possible is seen when it is due
-            (_, OperatorRequest.Switchover switchover) => Judge(
-                v,
+
+            // A scheduled switchover is validated when it is due.
+            OperatorRequest.Switchover { At: not null } => new Verdict.Admitted(),
+            OperatorRequest.Switchover switchover => EvaluateImmediate(
+                view,
                 request,
-                "switchover",
+                SwitchoverAction,
                 switchover.Leader,
                 switchover.Candidate
             ),
-            (_, OperatorRequest.Failover failover) => Judge(
-                v,
+            OperatorRequest.Failover failover => EvaluateImmediate(
+                view,
                 request,
-                "failover",
+                FailoverAction,
                 NodeName.Nobody,
                 failover.Candidate
             ),
@@ -40,86 +53,120 @@ internal static class SwitchoverChecks
                 nameof(request)
             ),
         };
+    }
 
-    private static string? UnderWay(NodeView v) =>
-        v.Job is { Spec: JobSpec.StopForHandOver } job ? job.Label
-        : v.State.Operation is Switchover { Step: SwitchoverStep.Confirming } down ? down.Label
-        : !v.LeaderName().IsNobody && (IsToBeActedOn(v) || v.Requests.Any(IsOnItsWay))
-            ? v.Request()?.Action ?? "switchover"
-        : null;
+    private static string? GetActionInProgress(NodeView view)
+    {
+        if (view.Job is { Spec: JobSpec.StopForHandOver } job)
+        {
+            return job.Label;
+        }
 
-    /// <summary>By the leader, or cleared. While pre_promote is asked whether this node may lead, the way out is to name another.</summary>
-    private static bool IsToBeActedOn(NodeView v) =>
-        v.Request() is not null && v.Job is not { Spec: JobSpec.PrePromote };
+        if (view.State.Operation is Switchover { Step: SwitchoverStep.Confirming } handover)
+        {
+            return handover.Label;
+        }
 
-    /// <summary>Admitted, and perhaps not in the store yet.</summary>
-    private static bool IsOnItsWay(RequestView request) =>
+        // While a pre_promote script runs, the operator may replace the request to name another candidate.
+        var hasRequestInDcs = view.Request() is not null && view.Job is not { Spec: JobSpec.PrePromote };
+        if (view.LeaderName().IsNobody || !(hasRequestInDcs || view.Requests.Any(IsAdmittedAndImmediate)))
+        {
+            return null;
+        }
+
+        return view.Request()?.Action ?? SwitchoverAction;
+    }
+
+    /// <summary>Such a request counts even if it has not been written to the DCS yet.</summary>
+    private static bool IsAdmittedAndImmediate(RequestView request) =>
         request is { Admitted: true, Request: OperatorRequest.Switchover { At: null } or OperatorRequest.Failover };
 
-    private static Verdict Judge(NodeView v, RequestView request, string action, NodeName leader, NodeName candidate)
+    private static Verdict EvaluateImmediate(
+        NodeView view,
+        RequestView request,
+        string action,
+        NodeName leader,
+        NodeName candidate
+    )
     {
-        if (v.Cluster is not { } cluster)
+        if (view.Cluster is not { } cluster)
         {
             return new Verdict.Refused(503, "DCS is not accessible");
         }
 
-        if (v.Paused() && candidate.IsNobody)
+        if (view.Paused() && candidate.IsNobody)
         {
             return new Verdict.Refused(400, "Switchover is possible only to a specific candidate in a paused state");
         }
 
-        if (!leader.IsNobody && cluster.LeaderName != leader)
+        if (FindMemberProblem(view, cluster, action, leader, candidate) is { } message)
         {
-            return new Verdict.Refused(412, "leader name does not match");
+            return new Verdict.Refused(412, message);
         }
 
-        // In mode "on" only a synchronous standby has every commit for certain. A failover may go to anybody: that is the operator's to say.
+        var candidates = Eligible(cluster, candidate);
+        var peers = candidates.RemoveAll(peer => peer.Name == view.Self);
+        if (!Candidates.AreFresh(view, peers, request.AskedAt))
+        {
+            return new Verdict.AskFirst(peers);
+        }
+
+        // This node may be a candidate itself. It is checked locally instead of being polled.
+        var isSelfCandidate = candidates.Length > peers.Length;
+        var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
+        return (isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsGood(Candidates.Of(view, peer.Name)))
+            ? JudgeSlots(view, request, candidates)
+            : new Verdict.Refused(412, $"{action} is not possible: no good candidates have been found");
+    }
+
+    /// <summary>Checks the names in the request against the DCS.</summary>
+    /// <returns>The error message, or null if the names are valid.</returns>
+    private static string? FindMemberProblem(
+        NodeView view,
+        ClusterState cluster,
+        string action,
+        NodeName leader,
+        NodeName candidate
+    )
+    {
+        if (!leader.IsNobody && cluster.LeaderName != leader)
+        {
+            return "leader name does not match";
+        }
+
+        // With synchronous_mode on, only a synchronous standby is certain to have every commit. A manual failover may
+        // go to any member.
         if (
-            action == "switchover"
-            && v.Settings.Sync.Mode == SyncMode.On
+            action == SwitchoverAction
+            && view.Settings.Sync.Mode == SyncMode.On
             && cluster.Sync is { IsActive: true, Voters: var standbys }
         )
         {
             if (!candidate.IsNobody && !standbys.Contains(candidate.Value, StringComparer.OrdinalIgnoreCase))
             {
-                return new Verdict.Refused(412, "candidate name does not match with sync_standby");
+                return "candidate name does not match with sync_standby";
             }
 
             if (candidate.IsNobody && standbys.IsEmpty)
             {
-                return new Verdict.Refused(412, $"{action} is not possible: can not find sync_standby");
+                return $"{action} is not possible: can not find sync_standby";
             }
         }
 
-        if (!candidate.IsNobody && cluster.Find(candidate) is null)
+        if (!candidate.IsNobody)
         {
-            return new Verdict.Refused(412, "candidate does not exists");
+            return cluster.Find(candidate) is null ? "candidate does not exists" : null;
         }
 
-        if (candidate.IsNobody && !cluster.Members.Any(member => member.Name != cluster.LeaderName))
-        {
-            return new Verdict.Refused(412, $"{action} is not possible: cluster does not have members except leader");
-        }
-
-        var peers = Eligible(cluster, candidate);
-        var outside = peers.RemoveAll(peer => peer.Name == v.Self);
-        if (!Candidates.AreFresh(v, outside, request.AskedAt))
-        {
-            return new Verdict.AskFirst(outside);
-        }
-
-        // This node's own answer is what it would answer: it may be the candidate of a failover itself.
-        var selfIsGood =
-            peers.Length > outside.Length && v.Postgres.Sql is SqlReading.Answered && !v.Settings.Tags.NoFailover;
-        return selfIsGood || outside.Any(peer => IsGood(Candidates.Of(v, peer.Name)))
-            ? JudgeSlots(v, request, peers)
-            : new Verdict.Refused(412, $"{action} is not possible: no good candidates have been found");
+        var hasReplicas = cluster.Members.Any(member => member.Name != cluster.LeaderName);
+        return hasReplicas ? null : $"{action} is not possible: cluster does not have members except leader";
     }
 
     /// <summary>
-    /// The leader checks this again when it finds the request in the DCS. Here the operator gets the reason.
+    /// Rejects a switchover that would lose logical slots. The leader repeats this check (rule P71), but only this one
+    /// can report the reason to the operator.
     /// </summary>
-    private static Verdict JudgeSlots(NodeView v, RequestView request, ImmutableArray<PeerAddress> peers)
+    private static Verdict JudgeSlots(NodeView view, RequestView request, ImmutableArray<PeerAddress> peers)
     {
         if (request.Request is not OperatorRequest.Switchover { AllowSlotLoss: false })
         {
@@ -128,21 +175,20 @@ internal static class SwitchoverChecks
 
         var candidates = peers
             .Select(peer => peer.Name)
-            .Where(name => (name == v.Self || IsGood(Candidates.Of(v, name))) && !SyncElection.MayLackCommits(v, name));
-        return SlotCopies.Required(v).WhyRefused([.. candidates]) is { } why
-            ? new Verdict.Refused(412, why)
+            .Where(name =>
+                (name == view.Self || IsGood(Candidates.Of(view, name))) && !SyncElection.MayLackCommits(view, name)
+            );
+        return SlotCopies.Required(view).WhyRefused([.. candidates]) is { } message
+            ? new Verdict.Refused(412, message)
             : new Verdict.Admitted();
     }
 
     private static ImmutableArray<PeerAddress> Eligible(ClusterState cluster, NodeName candidate) =>
         [
             .. from member in cluster.Members
-            where
-                member.ApiUrl is not null
-                && member.Name != cluster.LeaderName
-                && !member.Tags.NoFailover
-                && (candidate.IsNobody || member.Name == candidate)
-            select new PeerAddress(member.Name, member.ApiUrl!), // filtered one line above
+            where member.ApiUrl is not null && member.Name != cluster.LeaderName && !member.Tags.NoFailover
+            where candidate.IsNobody || member.Name == candidate
+            select new PeerAddress(member.Name, member.ApiUrl!), // The filter excludes null.
         ];
 
     private static bool IsGood(PeerReading? reading) =>

@@ -3,22 +3,22 @@ using HaAgent.Core.Election;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>What is to be done about an operator's request.</summary>
+/// <summary>The result of checking whether a request from the REST API can be carried out.</summary>
 internal abstract record Verdict
 {
     private Verdict() { }
 
     public sealed record Admitted : Verdict;
 
-    /// <summary>With the HTTP status and the sentence that tools know.</summary>
+    /// <summary>The request is rejected with this HTTP status and response text.</summary>
     public sealed record Refused(int Code, string Text) : Verdict;
 
-    /// <summary>These members have to say first where they are.</summary>
+    /// <summary>The request can be decided only after these members have been polled.</summary>
     public sealed record AskFirst(ImmutableArray<PeerAddress> Peers) : Verdict;
 
-    /// <summary>A running job has to make room first.</summary>
+    /// <summary>The running job must be canceled first.</summary>
     public sealed record CancelJobFirst : Verdict;
 
-    /// <summary>It waits for something that is about to end.</summary>
+    /// <summary>The request is checked again when a job that is being canceled has ended.</summary>
     public sealed record NotYet : Verdict;
 }

@@ -7,44 +7,40 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>No data directory yet: create the cluster, copy a member, or wait for somebody to create it.</summary>
+/// <summary>
+/// Rules for a node without a data directory: bootstrap the cluster, create a replica, or wait for a leader.
+/// </summary>
 internal static class EmptyDirectory
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        new("E10", v => v.Paused() ? new Wait(ReasonId.DirectoryEmptyInPause) : null),
-        // What this agent began to make is gone, and nobody else says that it is making one: the claim is its own, and void.
-        new("E15", v =>
-            v.Unlocked()
-            && v.State.DiscardedUnfinished
-            && v.Cluster is { Initialize: "" } cluster
-            && !cluster.Members.Any(member => member.Name != v.Self && MayBeBootstrapping(member))
-                ? new DeleteInitialize(ReasonId.ClaimVoid)
-                : null
+        new("E10", "Leave the data directory empty during a pause.", WaitIfPaused),
+        new(
+            "E15",
+            "Delete the initialize key that this node's interrupted bootstrap left behind.",
+            DeleteAbandonedInitializeKey
         ),
-        new("E18", v => v.Cluster is { Leader: null, Initialize: null } ? LockReclaim.AwaitPrimary(v) : null),
-        // The claim is tied to the own member key, so that a lost reply still shows whose it is: first that key is there.
-        new("E20", v => v.Cluster is { Leader: null, Initialize: null } cluster
-            && v.Settings.MayBootstrap
-            && WhyNotLead.Barred(v) is null
-            && v.Promised() is null
-            && !IsKnownToExist(v)
-                ? cluster.Find(v.Self) is null
-                    ? new Wait(ReasonId.MayBootstrap)
-                    : new CreateInitialize(ReasonId.MayBootstrap)
-                : null),
-        new("E40", v =>
-            NewCopy.NextAt(v) is { } next && v.At < next ? new Wait(ReasonId.RepairBackOff, next) : NewCopy.Make(v)
+        new(
+            "E18",
+            "After a rollback of the DCS, wait for the primary to reclaim the lock instead of bootstrapping.",
+            WaitForReclaim
         ),
-        new("E50", NewCopy.MakeWithoutLeader),
-        new("E90", _ => new Wait(ReasonId.WaitingForLeader)),
+        new("E20", "Try to acquire the initialize key if the cluster does not exist yet.", TryToBootstrap),
+        new(
+            "E40",
+            "Create a replica from the leader or a clonefrom member, with a backoff after a failure.",
+            CreateReplica
+        ),
+        new(
+            "E50",
+            "Create a replica without a leader if a replica creation method supports that.",
+            CreateReplicaWithoutLeader
+        ),
+        new("E90", "Wait for a leader.", WaitForLeader),
     ];
 
-    /// <summary>It makes the cluster, starts it for the first time, or creates its users.</summary>
-    private static bool MayBeBootstrapping(Member member) =>
-        StatesOfBootstrap.Any(state => member.State == Wire.StateText(state));
-
-    private static readonly ImmutableArray<PostgresState> StatesOfBootstrap =
+    /// <summary>The states that a member publishes between initdb and its first leader key.</summary>
+    private static readonly ImmutableArray<PostgresState> BootstrapStates =
     [
         PostgresState.InitializingNewCluster,
         PostgresState.CreatingReplica,
@@ -54,12 +50,72 @@ internal static class EmptyDirectory
         PostgresState.Running,
     ];
 
+    private static Decision? WaitIfPaused(NodeView view) =>
+        view.Paused() ? new Wait(ReasonId.DirectoryEmptyInPause) : null;
+
+    private static Decision? DeleteAbandonedInitializeKey(NodeView view)
+    {
+        // An empty initialize key means that a bootstrap is in progress.
+        if (!view.State.DiscardedUnfinished || view.Cluster is not { Leader: null, Initialize: "" } cluster)
+        {
+            return null;
+        }
+
+        // This node has removed its incomplete data directory. Unless another member is bootstrapping, the key is a
+        // leftover of that attempt.
+        var isAnotherBootstrapping = cluster.Members.Any(member =>
+            member.Name != view.Self && MayBeBootstrapping(member)
+        );
+        return isAnotherBootstrapping ? null : new DeleteInitialize(ReasonId.ClaimVoid);
+    }
+
+    private static Decision? WaitForReclaim(NodeView view) =>
+        view.Cluster is { Leader: null, Initialize: null } ? LockReclaim.AwaitPrimary(view) : null;
+
+    private static Decision? TryToBootstrap(NodeView view)
+    {
+        if (view.Cluster is not { Leader: null, Initialize: null } cluster || IsClusterKnownToExist(view))
+        {
+            return null;
+        }
+
+        if (!view.Settings.MayBootstrap || WhyNotLead.Barred(view) is not null || view.Promised() is not null)
+        {
+            return null;
+        }
+
+        // The member key must exist first. The initialize key is tied to it, so that the owner can be determined even
+        // if the response of the DCS is lost.
+        return cluster.Find(view.Self) is null
+            ? new Wait(ReasonId.MayBootstrap)
+            : new CreateInitialize(ReasonId.MayBootstrap);
+    }
+
+    private static Decision? CreateReplica(NodeView view)
+    {
+        if (NewCopy.NextAt(view) is { } retryAt && view.At < retryAt)
+        {
+            return new Wait(ReasonId.RepairBackOff, retryAt);
+        }
+
+        return NewCopy.Make(view);
+    }
+
+    private static Decision? CreateReplicaWithoutLeader(NodeView view) => NewCopy.MakeWithoutLeader(view);
+
+    private static Decision? WaitForLeader(NodeView view) => new Wait(ReasonId.WaitingForLeader);
+
+    private static bool MayBeBootstrapping(Member member) =>
+        BootstrapStates.Any(state => member.State == Wire.StateText(state));
+
     /// <summary>
-    /// A store that forgot the cluster is no store without one: who has seen its name, or sees a member that runs, creates no second one.
+    /// The DCS may have lost its data. A node that has seen the cluster before, or that sees a running member, must not
+    /// bootstrap a second cluster.
     /// </summary>
-    private static bool IsKnownToExist(NodeView v) =>
-        v.State.Store.HasJoined
-        || v.Cluster?.Members.Any(member =>
-            member.Name != v.Self && (member.IsRunning || member.State == Wire.StateText(PostgresState.Diverged))
-        ) == true;
+    private static bool IsClusterKnownToExist(NodeView view) =>
+        view.State.Store.HasJoined
+        || view.Cluster?.Members.Any(member => member.Name != view.Self && HasRunningServer(member)) == true;
+
+    private static bool HasRunningServer(Member member) =>
+        member.IsRunning || member.State == Wire.StateText(PostgresState.Diverged);
 }

@@ -5,61 +5,151 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>Before all else, whatever job runs and whoever answers: must the local server stop accepting writes?</summary>
+/// <summary>
+/// Decides whether the local server must stop accepting writes. These rules run before all others, even during a job or
+/// a DCS outage.
+/// </summary>
+/// <remarks>
+/// They enforce invariants S1 (one primary) and S2 (no writes after the deadline) of docs/invariants.md.
+/// </remarks>
 internal static class Fencing
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        new("F10", v => v.State.Server.IsBeingFenced ? new Wait(ReasonId.FencingUnderWay) : null),
-        // The guard has ended the server, or is about to: what the store confirms to us by now counts for nothing (S1).
-        new("F15", v => v.Guard.Fired && v.Running() ? new Fence(v.At, ReasonId.GuardFired) : null),
-        // What has run out has run out, whoever answers (S2). First, and without asking the store.
-        Rule.Automatic("F20", v =>
-            MayWrite(v) && v.Authority is NodeAuthority.Provisional && v.At >= v.Authority.FenceAt
-                ? new Fence(v.Authority.GuardAt, new(ReasonId.AdoptionNotConfirmed, new() { At = v.Authority.Until }))
-                : null
+        new("F10", "Wait while PostgreSQL is being fenced.", WaitForFencing),
+        new("F15", "Fence PostgreSQL if it still runs after the lease guard has fired.", FenceIfGuardFired),
+        Rule.Automatic(
+            "F20",
+            "Fence a primary whose leader lock could not be confirmed after an agent restart or a pause.",
+            FenceIfLockUnconfirmed
         ),
-        Rule.Automatic("F25", FenceIfDataWentBack),
-        Rule.Automatic("F30", v =>
-            MayWrite(v) && v.LeaderIsAnother() && !LockReclaim.IsAllowed(v)
-                ? new Fence(v.At, new(ReasonId.AnotherLeads, new() { Node = v.LeaderName() }))
-                : null
+        Rule.Automatic(
+            "F25",
+            "Fence a primary that has less WAL than this node is known to have had.",
+            FenceIfDataWentBack
         ),
-        Rule.Automatic("F40", v =>
-            MayWrite(v) && v.Authority is NodeAuthority.Lease && v.Unlocked()
-                ? new Fence(v.At, ReasonId.LeaderKeyGone)
-                : null
+        Rule.Automatic("F30", "Fence the primary if another member holds the leader lock.", FenceIfAnotherMemberLeads),
+        Rule.Automatic("F40", "Fence the primary if its leader key has disappeared.", FenceIfLeaderKeyGone),
+        Rule.Automatic(
+            "F45",
+            "Fence the primary if another leader may still be running in failsafe mode.",
+            FenceIfFailsafeForbids
         ),
-        // Started here by whatever hand: a leader that cannot reach the store may go on by this node's word, or without asking it (S1).
-        Rule.Automatic("F45", v => MayWrite(v) && FailsafeView.WhyBound(v) is { } why ? new Fence(v.At, why) : null),
-        // A primary without any authority is nobody's primary, except one that may still take the key in the next turn:
-        // that is a provisional right, and has its own deadline above.
-        Rule.Automatic("F50", v =>
-            MayWrite(v) && v.Authority.HasRunOut(v.At)
-                ? new Fence(v.At, new(ReasonId.AuthorityRanOut, new() { At = v.Authority.Until }))
-                : null
-        ),
-        // The last moment at which an orderly stop still ends before the lease does (S2). Do not narrow this to a silent
-        // store: one that answers reads but refuses writes (out of space) lets the lease run out all the same.
-        Rule.Automatic("F60", v =>
-            MayWrite(v) && v.At >= v.Authority.FenceAt
-                ? new Fence(v.Authority.GuardAt, new(ReasonId.AuthorityNearlyRanOut, new() { At = v.Authority.Until }))
-                : null
-        ),
-        // Nobody would end the server if this agent were stopped now.
-        Rule.Automatic("F70", v =>
-            MayWrite(v) && v.WhyUnguarded() is { } why ? new Fence(v.Authority.GuardAt, why) : null
+        Rule.Automatic("F50", "Fence a primary that has no valid lease.", FenceIfAuthorityExpired),
+        Rule.Automatic("F60", "Fence the primary shortly before its lease expires.", FenceBeforeLeaseExpires),
+        Rule.Automatic(
+            "F70",
+            "Fence the primary if the lease guard or a required watchdog is unavailable.",
+            FenceIfUnguarded
         ),
     ];
 
-    /// <summary>
-    /// A primary that did not pass the write gate: it was started by hand, or its host was reverted while it ran.
-    /// </summary>
-    private static Fence? FenceIfDataWentBack(NodeView v) =>
-        MayWrite(v) && v.Sql() is { InRecovery: false } && Eligibility.CheckPosition(v) is { } why
-            ? new(v.At, why)
-            : null;
+    private static Decision? WaitForFencing(NodeView view) =>
+        view.State.Server.IsBeingFenced ? new Wait(ReasonId.FencingUnderWay) : null;
 
-    /// <summary>While it makes a new cluster, no other node can have a copy of what it writes.</summary>
-    private static bool MayWrite(NodeView v) => v.MayBeWritable() && v.Authority is not NodeAuthority.Bootstrap;
+    private static Decision? FenceIfGuardFired(NodeView view)
+    {
+        // The guard has terminated the server or is about to, so a renewal that succeeds now must be ignored.
+        return view.Guard.Fired && view.Running() ? new Fence(view.At, ReasonId.GuardFired) : null;
+    }
+
+    private static Decision? FenceIfLockUnconfirmed(NodeView view)
+    {
+        // The deadline is measured on the local clock and applies regardless of what the DCS reports.
+        var authority = view.Authority;
+        if (!IsSubjectToFencing(view) || authority is not NodeAuthority.Provisional || view.At < authority.FenceAt)
+        {
+            return null;
+        }
+
+        return new Fence(
+            authority.GuardAt,
+            new Reason(ReasonId.AdoptionNotConfirmed, new Facts { At = authority.Until })
+        );
+    }
+
+    private static Decision? FenceIfDataWentBack(NodeView view)
+    {
+        if (!IsSubjectToFencing(view) || view.Sql() is not { InRecovery: false })
+        {
+            return null;
+        }
+
+        // Such a primary bypassed the write gate: it was started by hand, or its host was reverted to a snapshot.
+        return Eligibility.CheckPosition(view) is { } reason ? new Fence(view.At, reason) : null;
+    }
+
+    private static Decision? FenceIfAnotherMemberLeads(NodeView view)
+    {
+        if (!IsSubjectToFencing(view) || !view.LeaderIsAnother() || LockReclaim.IsAllowed(view))
+        {
+            return null;
+        }
+
+        return new Fence(view.At, new Reason(ReasonId.AnotherLeads, new Facts { Node = view.LeaderName() }));
+    }
+
+    private static Decision? FenceIfLeaderKeyGone(NodeView view)
+    {
+        if (!IsSubjectToFencing(view) || view.Authority is not NodeAuthority.Lease || !view.Unlocked())
+        {
+            return null;
+        }
+
+        return new Fence(view.At, ReasonId.LeaderKeyGone);
+    }
+
+    private static Decision? FenceIfFailsafeForbids(NodeView view)
+    {
+        if (!IsSubjectToFencing(view))
+        {
+            return null;
+        }
+
+        // A leader without DCS access may still accept writes, either because this node promised not to lead or because
+        // this node is not listed in /failsafe and was never asked.
+        return FailsafeView.WhyBound(view) is { } reason ? new Fence(view.At, reason) : null;
+    }
+
+    private static Decision? FenceIfAuthorityExpired(NodeView view)
+    {
+        // A primary that may still acquire the lock has provisional authority, whose deadline rule F20 enforces.
+        if (!IsSubjectToFencing(view) || !view.Authority.HasRunOut(view.At))
+        {
+            return null;
+        }
+
+        return new Fence(view.At, new Reason(ReasonId.AuthorityRanOut, new Facts { At = view.Authority.Until }));
+    }
+
+    private static Decision? FenceBeforeLeaseExpires(NodeView view)
+    {
+        // Start early enough for an orderly shutdown to finish before the lease expires. Do not restrict this rule to
+        // DCS outages: the lease also expires if the DCS serves reads but rejects writes, as it does when it is out of
+        // space.
+        if (!IsSubjectToFencing(view) || view.At < view.Authority.FenceAt)
+        {
+            return null;
+        }
+
+        return new Fence(
+            view.Authority.GuardAt,
+            new Reason(ReasonId.AuthorityNearlyRanOut, new Facts { At = view.Authority.Until })
+        );
+    }
+
+    private static Decision? FenceIfUnguarded(NodeView view)
+    {
+        if (!IsSubjectToFencing(view))
+        {
+            return null;
+        }
+
+        // Without a guard, nothing would stop PostgreSQL if the agent froze or died.
+        return view.WhyUnguarded() is { } reason ? new Fence(view.Authority.GuardAt, reason) : null;
+    }
+
+    /// <summary>A bootstrapping server is exempt, because no other member can have a copy of its data yet.</summary>
+    private static bool IsSubjectToFencing(NodeView view) =>
+        view.MayBeWritable() && view.Authority is not NodeAuthority.Bootstrap;
 }

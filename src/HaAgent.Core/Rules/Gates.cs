@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Server;
@@ -8,181 +9,320 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>What must be settled before the role of the local server matters at all.</summary>
+/// <summary>
+/// Checks the conditions that must hold before the role of the local server is considered: a unique member name, a
+/// lease guard, a usable data directory, and a DCS that describes the same cluster.
+/// </summary>
 internal static class Gates
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        // Two agents with one name would share one leader key. Most are refused before the loop begins; this one was found after it.
-        new("G01", v => v.State.NameIsTaken ? new Exit(1, StopFirst: false, ReasonId.NameTaken) : null),
-        // After a firing nothing is begun before the server is gone and the key is known not to be ours.
-        new("G02", v => v.Guard.Fired ? new Wait(ReasonId.GuardFired) : null),
-        // Nothing becomes writable here without a guard, and nobody waits for a node that cannot start one.
-        Rule.Automatic("G04", v =>
-            v.Settings.Standby is null
-            && !v.MayBeWritable()
-            && v.HasLease()
-            && !IsHandingOver(v)
-            && v.WhyUnguarded() is { } why
-                ? new ReleaseLease((v.State.Operation as Switchover)?.FinalPosition ?? default, v.Settings.Ttl, why)
-                : null
+        new("G01", "Exit if another running agent uses this member's name.", ExitIfNameInUse),
+        new(
+            "G02",
+            "After the lease guard has fired, wait until PostgreSQL is gone and the leader lock is released.",
+            WaitAfterGuardFired
         ),
-        // A server in recovery is not to be promoted, whatever is remembered of it; a primary has its own deadline (F70).
-        Rule.Automatic("G06", v =>
-            v.Settings.Standby is null
-            && v.Guard.MissingSince is not null
-            && (!v.MayBeWritable() || v.IsReplica())
-            && !IsHandingOver(v)
-            && (v.HasLease() || (v.Unlocked() && v.Running()))
-                ? new Wait(ReasonId.GuardStarting)
-                : null
+        Rule.Automatic(
+            "G04",
+            "Release the leader lock if the lease guard or a required watchdog is unavailable.",
+            ReleaseIfUnguarded
         ),
-        // Moved away or unmounted under a running primary: it must not write on while another is promoted.
-        Rule.Automatic("G18", v =>
-            v.Postgres.Directory is DataDirectory.Empty && v.MayBeWritable()
-                ? new Fence(v.At, ReasonId.DirectoryEmptyWhileLeading)
-                : null
+        Rule.Automatic(
+            "G06",
+            "Wait for the lease guard to start before joining an election or becoming primary.",
+            WaitForGuard
         ),
-        // A hand-over goes on: whom the key is for may be asked while the disk is silent for a moment, and the final position is known. Without a
-        // directory there is nothing that a lease could still be confirmed for.
-        new("G20", v =>
-            !v.Running()
-            && !IsHandingOver(v)
-            && (v.HasLease() || (v.HasKey() && v.Postgres.Directory is DataDirectory.Empty))
-            && WhatALeaderLacks(v) is { } why
-                ? new ReleaseLease(
-                    default,
-                    v.Postgres.Directory is DataDirectory.Initialized or DataDirectory.Foreign
-                        ? v.Settings.Ttl
-                        : v.Settings.LoopWait,
-                    why
-                )
-                : null
+        Rule.Automatic("G18", "Fence a primary whose data directory has disappeared.", FenceIfDirectoryEmpty),
+        new(
+            "G20",
+            "Release the leader lock if PostgreSQL is stopped and the data directory is unusable.",
+            ReleaseIfDirectoryUnusable
         ),
-        // A rewind that was broken off left pages of two histories, and a server would start from them as if nothing were.
-        new("G25", v => v.Postgres.Directory switch
-            {
-                DataDirectory.Unreadable unreadable when !v.Running() && !IsHandingOver(v) => new Wait(
-                    new(ReasonId.DirectoryUnreadable, new() { Text = unreadable.Detail })
-                ),
-                DataDirectory.Foreign foreign => new Wait(
-                    new(ReasonId.DirectoryForeign, new() { Text = foreign.Detail })
-                ),
-                DataDirectory.Initialized { Damaged: true }
-                    when !v.Running() && (v.Paused() || !Repair.MayDiscardNow(v)) => new Wait(
-                    ReasonId.DirectoryDamaged
-                ),
-                _ => null,
-            }),
-        // Made by this agent and never finished: whatever is in it, no server of this cluster ever ran from it. It must not be started.
-        new("G30", v =>
-            v.Directory() is { Unfinished: true } && !v.Running()
-                ? Begin.Repair(v, new JobSpec.Discard(DiscardReason.CreationFailed, null), ReasonId.DirectoryUnfinished)
-                    ?? Begin.WaitForRepair(v, ReasonId.RepairBackOff)
-                : null
+        new(
+            "G25",
+            "Wait while the data directory is unreadable, invalid, or damaged by an interrupted pg_rewind.",
+            WaitIfDirectoryUnusable
         ),
-        Rule.Automatic("G34", v =>
-            v.Directory() is { Unfinished: true } && v.Running()
-                ? new StartJob(
-                    new JobSpec.Stop("stopping an unfinished server", AtOnce: true),
-                    ReasonId.DirectoryUnfinished
-                )
-                : null
+        new("G30", "Remove a data directory whose creation was interrupted.", RemoveIncompleteDirectory),
+        Rule.Automatic(
+            "G34",
+            "Stop a server that runs from a data directory whose creation was interrupted.",
+            StopIncompleteServer
         ),
-        new("G50", v => !v.IsForeignCluster() ? null
-            : !v.Paused() ? new Exit(1, StopFirst: true, Mismatch(v, ReasonId.SystemIdMismatch))
-            : v.HasKey() ? new ReleaseLease(default, v.Settings.LoopWait, Mismatch(v, ReasonId.SystemIdMismatchInPause))
-            : new Wait(Mismatch(v, ReasonId.SystemIdMismatchInPause))),
-        // First contact with a store that knows no cluster: only the node that is primary (or stopped) may name it. A standby cluster has none.
-        Rule.Automatic("G60", v =>
-            v.Settings.Standby is null
-            && HasNoName(v)
-            && v.Unlocked()
-            && !v.State.Store.HasJoined
-            && v.IsReplica()
-            && !v.State.Store.HasRolledBack
-            && !IsNameUnreadable(v)
-                ? new Exit(1, StopFirst: false, ReasonId.RunningAsReplicaWithoutInitialize)
-                : null
+        new(
+            "G50",
+            "Exit if the system identifier differs from the cluster's; during a pause, only release the lock and wait.",
+            HandleSystemIdMismatch
         ),
-        new("G65", v =>
-            HasNoName(v) && MayNameCluster(v) && v.Directory() is { SystemIdentifier: var own }
-                ? new WriteInitialize(
-                    own,
-                    KeyExists: v.Cluster?.Initialize is not null,
-                    new(ReasonId.RecordInitialize, new() { Text = own })
-                )
-                : null
+        Rule.Automatic(
+            "G60",
+            "Exit if PostgreSQL runs as a replica and the DCS does not know the cluster yet.",
+            ExitIfReplicaOfUnknownCluster
         ),
-        // A pause that only the members remember could not be ended: nobody leads, and the tools find nothing to take back. But not before
-        // a leader had the time to write down what it knows: one remembers a pause that another has seen end.
-        new("G70", v =>
-            v.Cluster is { } cluster
-            && (cluster.Config is not { } config || config.Loses(v.Settings))
-            && (
-                (v.HasKey() && v.HasLease())
-                || (v.IsLongUnled() && v.Paused() && v.State.Store.HasJoined && cluster.Initialize != "")
-            )
-                ? new WriteConfig(cluster.ConfigVersion, ReasonId.RestoreConfig)
-                : null
+        new("G65", "Write the system identifier to the DCS if it is missing there.", WriteMissingSystemId),
+        new(
+            "G70",
+            "Write the last known dynamic configuration to the DCS if it is missing there.",
+            RestoreMissingConfig
         ),
-        new("G75", RepairAfterRollback),
+        new(
+            "G75",
+            "Replace the configuration and clear the failover request that a rollback of the DCS brought back.",
+            RepairAfterRollback
+        ),
     ];
 
-    /// <summary>
-    /// In a pause, only a node that was in the cluster restores its name: without it the pause cannot be ended.
-    /// </summary>
-    private static bool MayNameCluster(NodeView v) =>
-        v.Paused()
-            ? v.State.Store.HasJoined
-                && v.Cluster?.Initialize is null
-                && ((v.HasKey() && v.HasLease()) || v.IsLongUnled())
-            : v.HasKey() || (v.Unlocked() && !v.State.Store.HasJoined && !IsNameUnreadable(v));
-
-    /// <summary>An unreadable initialize key still shows that a cluster exists. The next leader rewrites it.</summary>
-    private static bool IsNameUnreadable(NodeView v) => v.Cluster?.IsUnreadable(DcsRecord.Initialize) == true;
-
-    private static Decision? RepairAfterRollback(NodeView v)
+    private static Decision? ExitIfNameInUse(NodeView view)
     {
-        if (v.Cluster is not { } cluster || v.State.Store.Rollback is not { } rollback)
+        // Two agents with the same name would share one leader key. Most duplicates are detected at startup; this rule
+        // handles those that are detected later.
+        return view.State.NameIsTaken ? new Exit(1, StopFirst: false, ReasonId.NameTaken) : null;
+    }
+
+    private static Decision? WaitAfterGuardFired(NodeView view) =>
+        view.Guard.Fired ? new Wait(ReasonId.GuardFired) : null;
+
+    private static Decision? ReleaseIfUnguarded(NodeView view)
+    {
+        // A standby cluster accepts no writes and needs no guard. Rule F70 handles a running primary.
+        if (view.Settings.Standby is not null || view.MayBeWritable() || IsHandingOver(view))
+        {
+            return null;
+        }
+
+        if (!view.HasLease() || view.WhyUnguarded() is not { } reason)
+        {
+            return null;
+        }
+
+        var finalPosition = (view.State.Operation as Switchover)?.FinalPosition ?? Lsn.Unknown;
+        return new ReleaseLease(finalPosition, view.Settings.Ttl, reason);
+    }
+
+    private static Decision? WaitForGuard(NodeView view)
+    {
+        if (view.Settings.Standby is not null || view.Guard.MissingSince is null || IsHandingOver(view))
+        {
+            return null;
+        }
+
+        // Rule F70 handles a primary. A server in recovery must wait here even if it is remembered as a primary.
+        if (view.MayBeWritable() && !view.IsReplica())
+        {
+            return null;
+        }
+
+        var couldBecomePrimary = view.HasLease() || (view.Unlocked() && view.Running());
+        return couldBecomePrimary ? new Wait(ReasonId.GuardStarting) : null;
+    }
+
+    private static Decision? FenceIfDirectoryEmpty(NodeView view)
+    {
+        if (view.Postgres.Directory is not DataDirectory.Empty || !view.MayBeWritable())
+        {
+            return null;
+        }
+
+        // The directory was moved or unmounted. The server must not keep writing while another member is promoted.
+        return new Fence(view.At, ReasonId.DirectoryEmptyWhileLeading);
+    }
+
+    private static Decision? ReleaseIfDirectoryUnusable(NodeView view)
+    {
+        // A handover already knows the final LSN, so it can finish while the disk is briefly unavailable.
+        if (view.Running() || IsHandingOver(view))
+        {
+            return null;
+        }
+
+        // If the directory is empty, there is no point in confirming the lease before releasing the lock.
+        var directory = view.Postgres.Directory;
+        var holdsLock = view.HasLease() || (view.HasKey() && directory is DataDirectory.Empty);
+        if (!holdsLock || FindDirectoryProblem(view) is not { } reason)
+        {
+            return null;
+        }
+
+        var abstainFor = directory is DataDirectory.Initialized or DataDirectory.Foreign
+            ? view.Settings.Ttl
+            : view.Settings.LoopWait;
+        return new ReleaseLease(Lsn.Unknown, abstainFor, reason);
+    }
+
+    private static Decision? WaitIfDirectoryUnusable(NodeView view)
+    {
+        switch (view.Postgres.Directory)
+        {
+            case DataDirectory.Unreadable unreadable when !view.Running() && !IsHandingOver(view):
+                return new Wait(new Reason(ReasonId.DirectoryUnreadable, new Facts { Text = unreadable.Detail }));
+
+            case DataDirectory.Foreign foreign:
+                return new Wait(new Reason(ReasonId.DirectoryForeign, new Facts { Text = foreign.Detail }));
+
+            // An interrupted pg_rewind leaves pages from two timelines, and PostgreSQL would start without noticing.
+            case DataDirectory.Initialized { Damaged: true } when !view.Running():
+                var isAboutToBeRemoved = !view.Paused() && Repair.MayDiscardNow(view);
+                return isAboutToBeRemoved ? null : new Wait(ReasonId.DirectoryDamaged);
+
+            default:
+                return null;
+        }
+    }
+
+    private static Decision? RemoveIncompleteDirectory(NodeView view)
+    {
+        if (view.Directory() is not { Unfinished: true } || view.Running())
+        {
+            return null;
+        }
+
+        // The agent created this directory and it has never served the cluster, so removing it loses no data.
+        var job = new JobSpec.Discard(DiscardReason.CreationFailed, Leader: null);
+        return Begin.Repair(view, job, ReasonId.DirectoryUnfinished)
+            ?? Begin.WaitForRepair(view, ReasonId.RepairBackOff);
+    }
+
+    private static Decision? StopIncompleteServer(NodeView view)
+    {
+        if (view.Directory() is not { Unfinished: true } || !view.Running())
+        {
+            return null;
+        }
+
+        return new StartJob(
+            new JobSpec.Stop("stopping an unfinished server", AtOnce: true),
+            ReasonId.DirectoryUnfinished
+        );
+    }
+
+    private static Decision? HandleSystemIdMismatch(NodeView view)
+    {
+        if (!view.IsForeignCluster())
+        {
+            return null;
+        }
+
+        var identifiers = new Facts { Text = view.Cluster?.Initialize, OtherText = view.Directory()?.SystemIdentifier };
+        if (!view.Paused())
+        {
+            return new Exit(1, StopFirst: true, new Reason(ReasonId.SystemIdMismatch, identifiers));
+        }
+
+        var reason = new Reason(ReasonId.SystemIdMismatchInPause, identifiers);
+        return view.HasKey() ? new ReleaseLease(Lsn.Unknown, view.Settings.LoopWait, reason) : new Wait(reason);
+    }
+
+    private static Decision? ExitIfReplicaOfUnknownCluster(NodeView view)
+    {
+        // Only a primary or a stopped server may register an existing cluster in an empty DCS. A standby cluster is
+        // exempt because it has no primary.
+        if (view.Settings.Standby is not null || !view.IsReplica())
+        {
+            return null;
+        }
+
+        if (!IsSystemIdMissingInDcs(view) || !IsFirstContactWithDcs(view) || view.State.Store.HasRolledBack)
+        {
+            return null;
+        }
+
+        return new Exit(1, StopFirst: false, ReasonId.RunningAsReplicaWithoutInitialize);
+    }
+
+    private static Decision? WriteMissingSystemId(NodeView view)
+    {
+        if (
+            !IsSystemIdMissingInDcs(view)
+            || !MayWriteSystemId(view)
+            || view.Directory() is not { SystemIdentifier: var systemId }
+        )
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.RecordInitialize, new Facts { Text = systemId });
+        return new WriteInitialize(systemId, KeyExists: view.Cluster?.Initialize is not null, reason);
+    }
+
+    private static Decision? RestoreMissingConfig(NodeView view)
+    {
+        if (view.Cluster is not { } cluster || (cluster.Config is { } config && !config.Loses(view.Settings)))
+        {
+            return null;
+        }
+
+        // During a pause no leader is elected, and a pause that is missing from /config cannot be resumed. Any member
+        // may therefore restore the key, but only after one ttl: a leader must get the chance to write first, because
+        // it may have seen the pause end.
+        var isPausedWithoutLeader = view.IsLongUnled() && view.Paused();
+        var mayRestoreWithoutLock = isPausedWithoutLeader && view.State.Store.HasJoined && cluster.Initialize != "";
+        return view.HoldsLock() || mayRestoreWithoutLock
+            ? new WriteConfig(cluster.ConfigVersion, ReasonId.RestoreConfig)
+            : null;
+    }
+
+    private static Decision? RepairAfterRollback(NodeView view)
+    {
+        if (view.Cluster is not { } cluster || view.State.Store.Rollback is not { } rollback)
         {
             return null;
         }
 
         // A node that merely finds its name in a restored leader key may itself have missed changes.
-        var leads = v.HasKey() && v.HasLease() && v.State.Leadership.Origin == LockOrigin.Incumbent;
-        if (rollback.StaleConfig == cluster.ConfigVersion && (leads || (v.Paused() && v.IsLongUnled())))
+        var isActiveLeader = view.HoldsLock() && view.State.Leadership.Origin == LockOrigin.Incumbent;
+        var mayWriteConfig = isActiveLeader || (view.Paused() && view.IsLongUnled());
+        if (rollback.StaleConfig == cluster.ConfigVersion && mayWriteConfig)
         {
             return new WriteConfig(cluster.ConfigVersion, ReasonId.RepairConfig);
         }
 
-        return leads && v.HasStaleRequest() ? Switchover.Clear(v, ReasonId.RequestFromRollback) : null;
+        return isActiveLeader && view.HasStaleRequest()
+            ? SwitchoverRules.ClearRequest(view, ReasonId.RequestFromRollback)
+            : null;
     }
 
-    private static bool IsHandingOver(NodeView v) =>
-        v.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
-
-    /// <summary>There is no server here to lead with, nor one that could be started as it is; null: there may be.</summary>
-    private static Reason? WhatALeaderLacks(NodeView v) =>
-        v.Postgres.Directory switch
+    private static bool MayWriteSystemId(NodeView view)
+    {
+        if (!view.Paused())
         {
-            DataDirectory.Unreadable unreadable => new(
+            return view.HasKey() || IsFirstContactWithDcs(view);
+        }
+
+        // A pause cannot be resumed without the initialize key, so a node that has been a member restores the key.
+        var isKeyLost = view.State.Store.HasJoined && view.Cluster?.Initialize is null;
+        return isKeyLost && (view.HoldsLock() || view.IsLongUnled());
+    }
+
+    /// <summary>
+    /// Returns whether this agent has seen no sign of the cluster in the DCS. An unreadable initialize key counts as
+    /// such a sign; the next leader rewrites it.
+    /// </summary>
+    private static bool IsFirstContactWithDcs(NodeView view) =>
+        view.Unlocked() && !view.State.Store.HasJoined && view.Cluster?.IsUnreadable(DcsRecord.Initialize) != true;
+
+    private static bool IsSystemIdMissingInDcs(NodeView view) =>
+        view.Cluster is { HasValidInitialize: false } && view.Directory() is { Unfinished: false };
+
+    private static bool IsHandingOver(NodeView view) =>
+        view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+
+    /// <summary>
+    /// Returns why a primary cannot be started from the data directory, or null if no problem is known.
+    /// </summary>
+    private static Reason? FindDirectoryProblem(NodeView view) =>
+        view.Postgres.Directory switch
+        {
+            DataDirectory.Unreadable unreadable => new Reason(
                 ReasonId.DirectoryUnreadable,
-                new() { Text = unreadable.Detail }
+                new Facts { Text = unreadable.Detail }
             ),
             DataDirectory.Empty => ReasonId.DirectoryEmptyWhileLeading,
             DataDirectory.Foreign => ReasonId.DirectoryForeignWhileLeading,
 
-            // A mount that came back, a copy by somebody's hand: what was acknowledged may not be in it.
-            _ when v.State.Server.IsDirectoryReplaced => ReasonId.DirectoryReplacedWhileLeading,
+            // A directory that was mounted or copied into place may lack acknowledged commits.
+            _ when view.State.Server.IsDirectoryReplaced => ReasonId.DirectoryReplacedWhileLeading,
             DataDirectory.Initialized { Damaged: true } => ReasonId.DirectoryDamaged,
             _ => null,
         };
-
-    /// <summary>The store does not know which cluster this is.</summary>
-    private static bool HasNoName(NodeView v) =>
-        v.Cluster is { HasValidInitialize: false } && v.Directory() is { Unfinished: false };
-
-    private static Reason Mismatch(NodeView v, ReasonId id) =>
-        new(id, new() { Text = v.Cluster?.Initialize, OtherText = v.Directory()?.SystemIdentifier });
 }

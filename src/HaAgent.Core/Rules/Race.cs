@@ -4,178 +4,411 @@ using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>Nobody leads: may this replica take the key?</summary>
+/// <summary>
+/// Rules for a replica when the cluster has no leader. They decide whether it may acquire the leader lock.
+/// </summary>
 internal static class Race
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        // Under pause nobody leads by himself: an operator names who.
-        new("U90", v => v.Paused() && !v.RequestNamesMe() ? new Wait(ReasonId.PauseReplica) : null),
-        new("R50", v =>
-            WhyNotLead.Now(v) is { } why
-                ? new Wait(why, why.Id is ReasonId.HeldBack or ReasonId.HasPromised ? why.Facts.At : null)
-                : null
+        new("U90", "During a pause, stay out of the election unless an operator has named this node.", WaitIfPaused),
+        new("R50", "Stay out of the election if this node is not eligible.", WaitIfIneligible),
+        new(
+            "R52",
+            "Stay out of the election if the local data may be outdated, except in a manual failover.",
+            WaitIfDataIsOutdated
         ),
-        new("R52", v => !Eligibility.IsForced(v) && Eligibility.CheckData(v) is { } why ? new Wait(why) : null),
-        new("R58", v => IsCalled(v) ? TakeUnlessPrimaryRuns(v, ReasonId.RequestedCandidate) : null),
-        // The store dropped the lease sooner than it promised: its word alone does not prove the old leader dead.
-        new("R60", v => v.State.Store.Loss is { Early: true } loss
-            && Candidates.Of(v, loss.Leader) is null
-            && Address(v, loss) is { } leader
-                ? v.State.Peers.AskingSince is null
-                    ? new AskPeers([leader], v.Settings.RetryTimeout, About(v, ReasonId.EarlyExpiryAsk, loss.Leader))
-                    : v.At < loss.At + v.Settings.RetryTimeout
-                        ? new Wait(About(v, ReasonId.EarlyExpiryAsk, loss.Leader), loss.At + v.Settings.RetryTimeout)
-                        : null
-                : null),
-        // A primary that WAL still arrives from has not failed: one renewal of its lock has.
-        Rule.Automatic("Y20", v =>
-            StillWrites(v) is { } until
-                ? new Wait(
-                    new(ReasonId.PrimaryStillWrites, new() { Span = until - v.At }),
-                    Instant.Min(until, Again(v))
-                )
-                : null
+        new(
+            "R58",
+            "Try to acquire the leader lock if this node is the requested candidate.",
+            AcquireAsRequestedCandidate
         ),
-        new("R64", v => WhyNotLead.Unasked(v) is { } why ? new Wait(why) : null),
-        // The old leader of a standby cluster goes on to receive WAL, and to pass it on: nobody would ever have caught up with it.
-        new("R66", v =>
-            v.Settings.Standby is not null
-            && v.Request() is { IsSwitchover: true, Candidate.IsNobody: true } request
-            && request.Leader != v.Self
-                ? Take(v, ReasonId.Healthiest)
-                : null
+        new(
+            "R60",
+            "Poll the previous leader first if its lease expired earlier than expected.",
+            PollLeaderAfterEarlyExpiry
         ),
-        // Answers must be from after the loss: earlier ones tell where the others were while writes still came.
-        new("R70", v => Candidates.AreIn(v, v.State.Store.Loss?.At ?? default) ? null
-            : v.State.Peers.AskingSince is null
-                ? new AskPeers(Candidates.Rivals(v), Candidates.Timeout, ReasonId.RaceAskPeers)
-            : new Wait(ReasonId.RacePeersAsked, Candidates.LookAgain(v))),
-        new("R71", WaitForReclaim),
-        new("R72", v => Eligibility.CheckIncomingWal(v) is { } why ? new Wait(why, Again(v)) : null),
-        // Given away, the key is for who has all of it. As long as somebody may, whom we have not heard: not for longer than a lease.
-        new("R73", v => GivenAwayAhead(v) is { } loss
-            && v.At < loss.At + v.Settings.Ttl
-            && Candidates.ToHearFrom(v).Any(peer => !HasTold(v, peer.Name))
-                ? new Wait(
-                    new(
-                        ReasonId.GivenAwayAhead,
-                        new()
-                        {
-                            Node = loss.Leader,
-                            Mine = v.Position(),
-                            Theirs = v.Cluster?.Status.Optime ?? default,
-                            At = loss.At + v.Settings.Ttl,
-                        }
-                    ),
-                    Again(v)
-                )
-                : null),
-        new("R74", v =>
-            v.Request() is { } request && LeftTo(v, request) is { } other
-                ? new Wait(new(ReasonId.CandidateShouldLead, new() { Node = other }), Again(v))
-                : null
+        Rule.Automatic(
+            "Y20",
+            "Delay the election by up to primary_race_backoff while WAL still arrives from the primary.",
+            WaitWhileWalArrives
         ),
-        new("R80", v => Judge(v) is { Verdict: not CandidateRanking.Verdict.Healthiest } another
-                ? new Wait(
-                    new(
-                        Of(another.Verdict),
-                        new()
-                        {
-                            Node = another.Node,
-                            Mine = v.Position(),
-                            Theirs = another.Theirs,
-                        }
-                    ),
-                    Again(v)
-                )
-                : null),
-        // A commit that a client was told of is with one of so many: only who has heard them knows that it lacks none.
-        new("Y30", v =>
-            SyncElection.VotesMissing(v) is > 0 and var missing
-                ? new Wait(new(ReasonId.QuorumNotReached, new() { Text = $"{missing}" }), Again(v))
-                : null
+        new(
+            "R64",
+            "Stay out of the election if this node is not synchronous, lags too much, or is on an old timeline.",
+            WaitIfBehind
         ),
-        // Certificates that ran out together must not make a replica leader that lacks commits. But not for longer than a lease:
-        // nobody may mend them tonight.
-        new("R86", v =>
-            v.State.Peers.UnheardSince is { } since
-            && v.At < since + v.Settings.Ttl
-            && Unheard(v) is { IsNobody: false } peer
-                ? new Wait(new(ReasonId.AnotherIsUnheard, new() { Node = peer, At = since + v.Settings.Ttl }), Again(v))
-                : null
+        new(
+            "R66",
+            "In a standby cluster, try to acquire the lock at once after a switchover without a candidate.",
+            AcquireAfterStandbySwitchover
         ),
-        // Among equal candidates, prefer one with copies of the permanent logical slots.
-        new("R88", YieldToCandidateWithSlots),
-        new("R90", v => TakeUnlessPrimaryRuns(v, ReasonId.Healthiest)),
+        new("R70", "Collect the WAL positions of the other candidates.", CollectPeerPositions),
+        new("R71", "After a rollback of the DCS, give the primary one ttl to reclaim the lock.", WaitForReclaim),
+        new("R72", "Wait while the previous primary still sends WAL.", WaitIfPreviousPrimaryRuns),
+        new(
+            "R73",
+            "If this node lacks WAL of a leader that released the lock, wait up to one ttl for unreachable candidates.",
+            WaitForCandidateWithAllWal
+        ),
+        new("R74", "Yield to the candidate of a switchover or manual failover.", YieldToRequestedCandidate),
+        new(
+            "R80",
+            "Yield to a running primary, or to a candidate with more WAL or a higher priority.",
+            YieldToBetterCandidate
+        ),
+        new(
+            "Y30",
+            "Wait until enough synchronous standbys confirm that they are not ahead of this node.",
+            WaitForQuorum
+        ),
+        new(
+            "R86",
+            "Wait up to one ttl for a candidate that is up but cannot be polled because of a TLS error.",
+            WaitForPeerWithTlsError
+        ),
+        new(
+            "R88",
+            "Briefly yield to an equal candidate that has copies of more permanent logical slots.",
+            YieldToCandidateWithSlots
+        ),
+        new(
+            "R90",
+            "Try to acquire the leader lock unless another member is running as primary.",
+            AcquireAsBestCandidate
+        ),
     ];
 
-    private static Wait? YieldToCandidateWithSlots(NodeView v) =>
-        SlotCopies.BetterCandidate(v) is var (name, until)
-            ? new Wait(new(ReasonId.AnotherHasSlots, new() { Node = name }), Instant.Min(until, Again(v)))
-            : null;
+    private static Decision? WaitIfPaused(NodeView view) =>
+        view.Paused() && !view.RequestNamesMe() ? new Wait(ReasonId.PauseReplica) : null;
 
-    private static RaceForLease Take(NodeView v, ReasonId why) =>
-        new(new(why, new() { Mine = v.Position() })) { Origin = OriginOf(v, why) };
-
-    private static LockOrigin OriginOf(NodeView v, ReasonId why)
+    private static Decision? WaitIfIneligible(NodeView view)
     {
-        if (why != ReasonId.RequestedCandidate)
+        if (Eligibility.CheckCandidacy(view) is not { } reason)
+        {
+            return null;
+        }
+
+        var hasDeadline = reason.Id is ReasonId.HeldBack or ReasonId.HasPromised;
+        return new Wait(reason, hasDeadline ? reason.Facts.At : null);
+    }
+
+    private static Decision? WaitIfDataIsOutdated(NodeView view)
+    {
+        if (Eligibility.IsForced(view))
+        {
+            return null;
+        }
+
+        return Eligibility.CheckData(view) is { } reason ? new Wait(reason) : null;
+    }
+
+    private static Decision? AcquireAsRequestedCandidate(NodeView view) =>
+        MaySkipElection(view) ? AcquireUnlessPrimaryRuns(view, ReasonId.RequestedCandidate) : null;
+
+    private static Decision? PollLeaderAfterEarlyExpiry(NodeView view)
+    {
+        // The DCS dropped the lease before its TTL was over, so the previous leader may not have fenced itself yet.
+        if (view.State.Store.Loss is not { Early: true } loss || Candidates.Of(view, loss.Leader) is not null)
+        {
+            return null;
+        }
+
+        if (view.State.Store.LastLed?.Find(loss.Leader) is not { ApiUrl: { } url })
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.EarlyExpiryAsk, new Facts { Node = loss.Leader, Mine = view.Position() });
+        if (view.State.Peers.AskingSince is null)
+        {
+            return new AskPeers([new PeerAddress(loss.Leader, url)], view.Settings.RetryTimeout, reason);
+        }
+
+        var deadline = loss.At + view.Settings.RetryTimeout;
+        return view.At < deadline ? new Wait(reason, deadline) : null;
+    }
+
+    private static Decision? WaitWhileWalArrives(NodeView view)
+    {
+        // A primary that still sends WAL has not failed. It may only have missed one renewal of its lease.
+        if (GetBackoffDeadline(view) is not { } deadline)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.PrimaryStillWrites, new Facts { Span = deadline - view.At });
+        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
+    }
+
+    private static Decision? WaitIfBehind(NodeView view) =>
+        Eligibility.CheckAutomaticFailover(view) is { } reason ? new Wait(reason) : null;
+
+    private static Decision? AcquireAfterStandbySwitchover(NodeView view)
+    {
+        if (
+            view.Settings.Standby is null
+            || view.Request() is not { IsSwitchover: true, Candidate.IsNobody: true } request
+        )
+        {
+            return null;
+        }
+
+        // Do not compare positions. The previous standby leader keeps receiving WAL, so it would always be ahead.
+        return request.Leader == view.Self ? null : Acquire(view, ReasonId.Healthiest);
+    }
+
+    private static Decision? CollectPeerPositions(NodeView view)
+    {
+        // Positions reported before the leader was lost are stale: the peers were still receiving WAL.
+        if (Candidates.AreIn(view, view.State.Store.Loss?.At ?? default))
+        {
+            return null;
+        }
+
+        return view.State.Peers.AskingSince is null
+            ? new AskPeers(Candidates.Rivals(view), Candidates.Timeout, ReasonId.RaceAskPeers)
+            : new Wait(ReasonId.RacePeersAsked, Candidates.LookAgain(view));
+    }
+
+    private static Decision? WaitForReclaim(NodeView view)
+    {
+        // The last leader need not wait for itself once every member has reported that it is not a primary.
+        var areAllNonPrimary = Candidates.Rivals(view).All(peer => IsKnownNotToBePrimary(view, peer.Name));
+        if (view.State.Store.Rollback is { WasLeader: true } && areAllNonPrimary)
+        {
+            return null;
+        }
+
+        return LockReclaim.AwaitPrimary(view);
+    }
+
+    private static Decision? WaitIfPreviousPrimaryRuns(NodeView view) =>
+        Eligibility.CheckIncomingWal(view) is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
+
+    private static Decision? WaitForCandidateWithAllWal(NodeView view)
+    {
+        if (FindReleaseAheadOfThisNode(view) is not { } release)
+        {
+            return null;
+        }
+
+        // The leader released the lock for a member that has all of its WAL. That may be a member that has not
+        // responded yet.
+        var deadline = release.At + view.Settings.Ttl;
+        if (view.At >= deadline || Candidates.ToHearFrom(view).All(peer => HasReportedPosition(view, peer.Name)))
+        {
+            return null;
+        }
+
+        var facts = new Facts
+        {
+            Node = release.Leader,
+            Mine = view.Position(),
+            Theirs = view.Cluster?.Status.Optime ?? Lsn.Unknown,
+            At = deadline,
+        };
+        return new Wait(new Reason(ReasonId.GivenAwayAhead, facts), GetRecheckTime(view));
+    }
+
+    private static Decision? YieldToRequestedCandidate(NodeView view)
+    {
+        if (view.Request() is not { } request)
+        {
+            return null;
+        }
+
+        if (CanRequestedCandidateLead(view, request))
+        {
+            return new Wait(
+                new Reason(ReasonId.CandidateShouldLead, new Facts { Node = request.Candidate }),
+                GetRecheckTime(view)
+            );
+        }
+
+        // A leader that was asked to step down yields to any member that has as much WAL as it has.
+        var wasAskedToStepDown = request.IsSwitchover && request.Leader == view.Self;
+        if (wasAskedToStepDown && !Candidates.Able(view, Candidates.Successors(view), view.Position()).IsEmpty)
+        {
+            return new Wait(
+                new Reason(ReasonId.CandidateShouldLead, new Facts { Node = NodeName.Nobody }),
+                GetRecheckTime(view)
+            );
+        }
+
+        return null;
+    }
+
+    private static Decision? YieldToBetterCandidate(NodeView view)
+    {
+        var ranking = RankCandidates(view);
+        if (ranking.Verdict == CandidateRanking.Verdict.Healthiest)
+        {
+            return null;
+        }
+
+        var facts = new Facts
+        {
+            Node = ranking.Node,
+            Mine = view.Position(),
+            Theirs = ranking.Theirs,
+        };
+        return new Wait(new Reason(ToReasonId(ranking.Verdict), facts), GetRecheckTime(view));
+    }
+
+    private static Decision? WaitForQuorum(NodeView view)
+    {
+        // With quorum commit, an acknowledged commit may exist on only some of the synchronous standbys.
+        var missingVotes = SyncElection.VotesMissing(view);
+        if (missingVotes <= 0)
+        {
+            return null;
+        }
+
+        return new Wait(
+            new Reason(ReasonId.QuorumNotReached, new Facts { Text = $"{missingVotes}" }),
+            GetRecheckTime(view)
+        );
+    }
+
+    private static Decision? WaitForPeerWithTlsError(NodeView view)
+    {
+        if (view.State.Peers.UnheardSince is not { } failingSince)
+        {
+            return null;
+        }
+
+        // If all certificates expire together, a lagging replica must not win just because it cannot poll the others.
+        // The wait is limited because replacing the certificates may take hours.
+        var deadline = failingSince + view.Settings.Ttl;
+        if (view.At >= deadline || FindPeerWithTlsError(view) is not { IsNobody: false } peer)
+        {
+            return null;
+        }
+
+        return new Wait(
+            new Reason(ReasonId.AnotherIsUnheard, new Facts { Node = peer, At = deadline }),
+            GetRecheckTime(view)
+        );
+    }
+
+    private static Decision? YieldToCandidateWithSlots(NodeView view)
+    {
+        if (SlotCopies.BetterCandidate(view) is not var (candidate, deadline))
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.AnotherHasSlots, new Facts { Node = candidate });
+        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
+    }
+
+    private static Decision? AcquireAsBestCandidate(NodeView view) =>
+        AcquireUnlessPrimaryRuns(view, ReasonId.Healthiest);
+
+    private static Decision AcquireUnlessPrimaryRuns(NodeView view, ReasonId reasonId)
+    {
+        if (view.Settings.Standby is null && Eligibility.CheckOtherPrimaries(view) is { } objection)
+        {
+            return new Wait(objection, GetRecheckTime(view));
+        }
+
+        return Acquire(view, reasonId);
+    }
+
+    private static RaceForLease Acquire(NodeView view, ReasonId reasonId) =>
+        new(new Reason(reasonId, new Facts { Mine = view.Position() })) { Origin = GetLockOrigin(view, reasonId) };
+
+    private static LockOrigin GetLockOrigin(NodeView view, ReasonId reasonId)
+    {
+        if (reasonId != ReasonId.RequestedCandidate)
         {
             return LockOrigin.Election;
         }
 
-        return Eligibility.IsForced(v) ? LockOrigin.ManualFailover : LockOrigin.Switchover;
+        return Eligibility.IsForced(view) ? LockOrigin.ManualFailover : LockOrigin.Switchover;
     }
 
-    private static Decision TakeUnlessPrimaryRuns(NodeView v, ReasonId why) =>
-        v.Settings.Standby is null && Eligibility.CheckOtherPrimaries(v) is { } primary
-            ? new Wait(primary, Again(v))
-            : Take(v, why);
-
     /// <summary>
-    /// The last leader need not wait for itself once every member has answered without being a primary.
+    /// Returns whether this node is the requested candidate and may take the lock without comparing positions.
     /// </summary>
-    private static Wait? WaitForReclaim(NodeView v)
+    private static bool MaySkipElection(NodeView view)
     {
-        var haveAllAnswered = Candidates
-            .Rivals(v)
-            .All(peer =>
-                Candidates.Of(v, peer.Name)?.Answer
-                    is PeerAnswer.Answered { InRecovery: true }
-                        or PeerAnswer.Unreachable { Why: PeerSilence.NoPosition }
-            );
-        return v.State.Store.Rollback is { WasLeader: true } && haveAllAnswered ? null : LockReclaim.AwaitPrimary(v);
+        if (!view.RequestNamesMe())
+        {
+            return false;
+        }
+
+        if (view.Settings.Standby is not null || view.Request() is not { IsSwitchover: true })
+        {
+            return true;
+        }
+
+        // A switchover candidate relies on the previous leader having verified its position. That is not the case if
+        // the lock expired, or if it was released at an LSN that this node has not reached. In quorum mode the leader
+        // may also have failed before the verification.
+        return view.State.Store.Loss is not { ByExpiry: true }
+            && FindReleaseAheadOfThisNode(view) is null
+            && SyncElection.VotesMissing(view) <= 0;
     }
 
-    /// <summary>
-    /// A named candidate asks nobody: the old leader handed over to it, or the operator decided. A key that expired was handed over by nobody, and
-    /// one that was given away further on than this node is was meant for another. In quorum mode the old leader may have failed before it knew how far
-    /// the candidate is. Then a switchover's candidate is one like any other.
-    /// </summary>
-    private static bool IsCalled(NodeView v) =>
-        v.RequestNamesMe()
-        && (
-            v.Settings.Standby is not null
-            || !(
-                v.Request() is { IsSwitchover: true }
-                && (
-                    v.State.Store.Loss is { ByExpiry: true }
-                    || GivenAwayAhead(v) is not null
-                    || SyncElection.VotesMissing(v) > 0
-                )
-            )
+    private static bool CanRequestedCandidateLead(NodeView view, FailoverRequest request)
+    {
+        if (request.Candidate.IsNobody || !Candidates.IsRival(view, request.Candidate))
+        {
+            return false;
+        }
+
+        var reading = Candidates.Of(view, request.Candidate);
+        if (reading is not { Answer: PeerAnswer.Answered { Tags.NoFailover: false, WatchdogFailed: false } peer })
+        {
+            return false;
+        }
+
+        // A switchover candidate that is behind yields to this node. Yielding to it as well would be a deadlock.
+        return Candidates.Counts(view, reading) && (!request.IsSwitchover || peer.Position >= view.Position());
+    }
+
+    private static CandidateRanking.Outcome RankCandidates(NodeView view)
+    {
+        var previousLeader = view.State.Store.Loss?.Leader ?? NodeName.Nobody;
+        var readings = Candidates
+            .Rivals(view)
+            .Select(peer => Candidates.Of(view, peer.Name))
+            .OfType<PeerReading>()
+            .Where(reading => Candidates.Counts(view, reading) && !SyncElection.HasMissedLastLeader(view, reading));
+        return CandidateRanking.Judge(
+            view.Self,
+            view.Sql()?.WalPosition ?? default,
+            GetReplayState(view),
+            view.Settings.Tags.FailoverPriority,
+            previousLeader,
+            Candidates.GetRequiredTimeline(view),
+            (name, timeline, position) => AbandonedBranch.Holds(view, name, timeline, position),
+            readings
         );
+    }
 
-    /// <summary>While nobody leads, look again soon: who should have taken the key may have failed to.</summary>
-    private static Instant Again(NodeView v) => v.At + Candidates.Fresh;
+    private static CandidateRanking.Replay GetReplayState(NodeView view)
+    {
+        if (view.Sql() is not { ReplayPaused: true })
+        {
+            return CandidateRanking.Replay.GoesOn;
+        }
 
-    private static ReasonId Of(CandidateRanking.Verdict verdict) =>
+        // A node whose replay is paused yields for only one ttl, because a peer that ranks candidates differently may
+        // be yielding to this node.
+        return view.State.Store.Loss is { } loss && view.At < loss.At + view.Settings.Ttl
+            ? CandidateRanking.Replay.Paused
+            : CandidateRanking.Replay.PausedAndWaitedFor;
+    }
+
+    private static ReasonId ToReasonId(CandidateRanking.Verdict verdict) =>
         verdict switch
         {
             CandidateRanking.Verdict.AnotherIsAlive => ReasonId.AnotherIsAlive,
@@ -185,99 +418,69 @@ internal static class Race
         };
 
     /// <summary>
-    /// An operator asked for another node and it can: leave it the key. Not in a switchover whose candidate is behind: the key ran out before it
-    /// was handed over, and it will wait for us as we would for it. Likewise this node, if it is the one that was to hand over: to who has as
-    /// much as it has itself.
+    /// Applies <c>primary_race_backoff</c> after the leader's lease has expired. The replica waits at least one
+    /// <c>loop_wait</c> to see whether WAL still arrives, and for the whole backoff if it does.
     /// </summary>
-    /// <returns>Nobody: to the others. Null: to nobody else.</returns>
-    private static NodeName? LeftTo(NodeView v, FailoverRequest request) =>
-        !request.Candidate.IsNobody
-        && Candidates.IsRival(v, request.Candidate)
-        && Candidates.Of(v, request.Candidate)
-            is { Answer: PeerAnswer.Answered { Tags.NoFailover: false, WatchdogFailed: false } peer } reading
-        && Candidates.Counts(v, reading)
-        && (!request.IsSwitchover || peer.Position >= v.Position())
-            ? request.Candidate
-        : request.IsSwitchover
-        && request.Leader == v.Self
-        && !Candidates.Able(v, Candidates.Successors(v), v.Position()).IsEmpty
-            ? NodeName.Nobody
-        : null;
-
-    private static CandidateRanking.Outcome Judge(NodeView v)
+    /// <returns>The end of the wait, or null if the replica need not wait.</returns>
+    private static Instant? GetBackoffDeadline(NodeView view)
     {
-        var former = v.State.Store.Loss?.Leader ?? NodeName.Nobody;
-        return CandidateRanking.Judge(
-            v.Self,
-            v.Sql()?.WalPosition ?? default,
-            Replay(v),
-            v.Settings.Tags.FailoverPriority,
-            former,
-            v.Settings.CheckTimeline ? v.Cluster?.ClusterTimeline ?? Timeline.Unknown : Timeline.Unknown,
-            (name, timeline, position) => AbandonedBranch.Holds(v, name, timeline, position),
-            Candidates
-                .Rivals(v)
-                .Select(peer => Candidates.Of(v, peer.Name))
-                .OfType<PeerReading>()
-                .Where(reading => Candidates.Counts(v, reading) && !SyncElection.HasMissedLastLeader(v, reading))
-        );
-    }
-
-    /// <summary>Not for longer than a lease: a peer of another kind may yield to this node meanwhile.</summary>
-    private static CandidateRanking.Replay Replay(NodeView v) =>
-        v.Sql() is not { ReplayPaused: true } ? CandidateRanking.Replay.GoesOn
-        : v.State.Store.Loss is { } loss && v.At < loss.At + v.Settings.Ttl ? CandidateRanking.Replay.Paused
-        : CandidateRanking.Replay.PausedAndWaitedFor;
-
-    /// <summary>
-    /// Until when <c>primary_race_backoff</c> has this replica wait for a leader whose key has expired: one <c>loop_wait</c>, to see whether WAL still
-    /// arrives, and as long as it does to the end of that time. Null: not, or no longer. Who gave the key away is not waited for.
-    /// </summary>
-    private static Instant? StillWrites(NodeView v)
-    {
-        if (
-            v.Settings.PrimaryRaceBackoff == TimeSpan.Zero
-            || v.State.Store.Loss is not { ByExpiry: not false, At: var lost }
-            || v.Request() is { Candidate.IsNobody: false }
-            || v.State.Wal is not { } wal
-            || v.Sql() is not { ReplicationState: "streaming" }
-        )
+        if (view.Settings.PrimaryRaceBackoff == TimeSpan.Zero || view.Request() is { Candidate.IsNobody: false })
         {
             return null;
         }
 
-        var until =
-            v.At < lost + v.Settings.LoopWait
-                ? Instant.Max(lost + v.Settings.LoopWait, lost + v.Settings.PrimaryRaceBackoff)
-            : wal.HasMoved ? lost + v.Settings.PrimaryRaceBackoff
-            : lost;
-        return v.At < until ? until : null;
+        if (view.State.Store.Loss is not { ByExpiry: not false, At: var lostAt })
+        {
+            return null;
+        }
+
+        if (view.State.Wal is not { } wal || view.Sql() is not { ReplicationState: "streaming" })
+        {
+            return null;
+        }
+
+        var observationEnd = lostAt + view.Settings.LoopWait;
+        var backoffEnd = lostAt + view.Settings.PrimaryRaceBackoff;
+        if (view.At < observationEnd)
+        {
+            return Instant.Max(observationEnd, backoffEnd);
+        }
+
+        return wal.HasMoved && view.At < backoffEnd ? backoffEnd : null;
     }
 
-    private static Reason About(NodeView v, ReasonId id, NodeName node) =>
-        new(id, new() { Node = node, Mine = v.Position() });
+    /// <summary>
+    /// Returns the loss of the leader if it released the lock at an LSN that this node has not reached; otherwise null.
+    /// </summary>
+    private static LeaderLoss? FindReleaseAheadOfThisNode(NodeView view)
+    {
+        // With synchronous replication, the additional WAL contains no acknowledged commit.
+        if (SyncElection.IsBinding(view) || view.State.Store.Loss is not { ByExpiry: false } loss)
+        {
+            return null;
+        }
 
-    /// <summary>The old leader let go, and said how far it had come: further than this node.</summary>
-    private static LeaderLoss? GivenAwayAhead(NodeView v) =>
-        SyncElection.IsBinding(v) ? null // what it had more was acknowledged to nobody
-        : v.State.Store.Loss is { ByExpiry: false } loss
-        && v.Cluster is { Status.Optime: { IsKnown: true } optime }
-        && optime > v.Position()
-            ? loss
-        : null;
+        return view.Cluster is { Status.Optime: { IsKnown: true } optime } && optime > view.Position() ? loss : null;
+    }
 
-    private static bool HasTold(NodeView v, NodeName peer) =>
-        Candidates.Of(v, peer)?.Answer is PeerAnswer.Answered { Position.IsKnown: true };
+    /// <summary>
+    /// A node that yields checks again soon, because the better candidate may fail to acquire the lock.
+    /// </summary>
+    private static Instant GetRecheckTime(NodeView view) => view.At + Candidates.Fresh;
 
-    /// <summary>A peer that is alive and cannot be asked.</summary>
-    private static NodeName Unheard(NodeView v) =>
+    private static bool IsKnownNotToBePrimary(NodeView view, NodeName peer) =>
+        Candidates.Of(view, peer)?.Answer
+            is PeerAnswer.Answered { InRecovery: true }
+                or PeerAnswer.Unreachable { Why: PeerSilence.NoPosition };
+
+    private static bool HasReportedPosition(NodeView view, NodeName peer) =>
+        Candidates.Of(view, peer)?.Answer is PeerAnswer.Answered { Position.IsKnown: true };
+
+    private static NodeName FindPeerWithTlsError(NodeView view) =>
         Candidates
-            .ToHearFrom(v)
-            .FirstOrDefault(peer =>
-                Candidates.Of(v, peer.Name)?.Answer is PeerAnswer.Unreachable { Why: PeerSilence.TlsFailed }
-            )
-            .Name;
-
-    private static PeerAddress? Address(NodeView v, LeaderLoss loss) =>
-        v.State.Store.LastLed?.Find(loss.Leader) is { ApiUrl: { } url } ? new(loss.Leader, url) : null;
+            .ToHearFrom(view)
+            .Select(peer => peer.Name)
+            .FirstOrDefault(name =>
+                Candidates.Of(view, name)?.Answer is PeerAnswer.Unreachable { Why: PeerSilence.TlsFailed }
+            );
 }

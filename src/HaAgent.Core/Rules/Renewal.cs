@@ -1,93 +1,142 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>Second, in every situation: is a renewal of the lease due? Nothing else of the turn comes before it.</summary>
+/// <summary>Renews or releases the lease of the leader lock. Only fencing has a higher priority.</summary>
 internal static class Renewal
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        // Beside a renewal that is under way: its answer may never come.
-        Rule.Automatic("L03", v =>
-            FailsafeView.AskAt(v) is { } due && v.At >= due
-                ? new AskConsent(
-                    FailsafeView.Others(v),
-                    FailsafeView.Timeout(v),
-                    new(ReasonId.MembersAsked, new() { At = v.Authority.Until })
-                )
-                : null
+        Rule.Automatic(
+            "L03",
+            "In failsafe mode, ask all members for permission to remain primary when the lease cannot be renewed.",
+            RequestFailsafeAcknowledgements
         ),
-        new("L05", v =>
-            v.State.Leadership.Pending != StoreRequest.None ? new Wait(ReasonId.LeaseRequestUnderWay) : null
+        new("L05", "Wait for the response to a pending DCS request.", WaitForPendingRequest),
+        new("L07", "Release the leader lock after the lease guard has terminated PostgreSQL.", ReleaseAfterGuardFired),
+        new(
+            "L08",
+            "Release the leader lock if this node has made a failsafe promise to another leader.",
+            ReleaseIfPromised
         ),
-        // The guard has fired. First the server's end, which the rules of fencing see to; then the key is given up. A server that is just
-        // being started may not have a process yet that the guard could find.
-        new("L07", v =>
-            v.Guard is { Fired: true, NothingRuns: true }
-            && v.NothingComesUp()
-            && v.HasKey()
-            && v.At >= v.State.Leadership.HoldBackUntil
-                ? new ReleaseLease(default, v.Settings.LoopWait, ReasonId.GuardFired)
-                : null
+        new("L09", "Reclaim the leader lock after a rollback of the DCS.", ReclaimAfterRollback),
+        new(
+            "L10",
+            "Confirm the leader lock of a primary that was found running after an agent restart or a pause.",
+            ConfirmProvisionalLock
         ),
-        // Asked for before the promise, it was taken after it: it must not be led with.
-        new("L08", v =>
-            v.Promised() is { } promise && v.HasKey() && v.At >= v.State.Leadership.HoldBackUntil
-                ? new ReleaseLease(
-                    default,
-                    promise.Until - v.At,
-                    new(ReasonId.HasPromised, new() { Node = promise.To, At = promise.Until })
-                )
-                : null
-        ),
-        new("L09", ReclaimAfterRollback),
-        // A restarted agent over a running primary: its lease is not lost, only unknown. The store may still hold the key in
-        // our name, or nobody's; a lease that was never confirmed here may be made anew, one that was may not.
-        new("L10", v =>
-            !v.Guard.Fired
-            && v.State.Leadership.Authority is NodeAuthority.Provisional
-            && (v.HasKey() || v.StoreIsSilent())
-            && v.RenewalDue()
-                ? new RenewLease(MayCreate: v.HasKey(), new(ReasonId.ConfirmAdoption, new() { At = v.Authority.Until }))
-                : null
-        ),
-        new("L30", v =>
-            KeepsLease(v) && v.RenewalDue()
-                ? new RenewLease(
-                    MayCreate: false,
-                    new(
-                        v.StoreIsSilent() ? ReasonId.StoreSilent : ReasonId.RenewalDue,
-                        new() { At = v.State.Leadership.Authority.Until }
-                    )
-                )
-                : null
-        ),
+        new("L30", "Renew the lease of the leader lock when a renewal is due.", RenewWhenDue),
     ];
 
-    private static Decision? ReclaimAfterRollback(NodeView v)
+    private static Decision? RequestFailsafeAcknowledgements(NodeView view)
     {
-        if (!LockReclaim.IsAllowed(v))
+        // This rule precedes L05 because a pending renewal may never get a response.
+        if (FailsafeView.AskAt(view) is not { } dueAt || view.At < dueAt)
         {
             return null;
         }
 
-        return v.RenewalDue()
-            ? new ReclaimLease(v.Cluster?.Leader?.Version ?? DcsVersion.Absent, ReasonId.ReclaimLock)
-            : new Wait(ReasonId.ReclaimLock, v.State.Leadership.RenewAt);
+        var reason = new Reason(ReasonId.MembersAsked, new Facts { At = view.Authority.Until });
+        return new AskConsent(FailsafeView.Others(view), FailsafeView.Timeout(view), reason);
     }
 
-    /// <summary>The key is ours by our own account or by the store's, and we have not given it away.</summary>
-    private static bool KeepsLease(NodeView v) =>
-        !v.Guard.Fired
-        && v.State.Operation is not (Bootstrap or Switchover { Step: SwitchoverStep.Released })
-        && (
-            v.State.Leadership.Authority is NodeAuthority.Lease
-            || (v.HasKey() && v.At >= v.State.Leadership.HoldBackUntil)
-        ) // what was given away is not taken back
-        && !v.LeaderIsAnother();
+    private static Decision? WaitForPendingRequest(NodeView view) =>
+        view.State.Leadership.Pending != StoreRequest.None ? new Wait(ReasonId.LeaseRequestUnderWay) : null;
+
+    private static Decision? ReleaseAfterGuardFired(NodeView view)
+    {
+        // The server must be gone before the lock is released. The guard's report is not enough, because a server that
+        // is being started may not have a process yet.
+        var isServerGone = view.Guard is { Fired: true, NothingRuns: true } && view.NothingComesUp();
+        if (!isServerGone || !HasUnreleasedLeaderKey(view))
+        {
+            return null;
+        }
+
+        return new ReleaseLease(Lsn.Unknown, view.Settings.LoopWait, ReasonId.GuardFired);
+    }
+
+    private static Decision? ReleaseIfPromised(NodeView view)
+    {
+        // An acquire request that was sent before the promise can succeed after it. That lock must not be used.
+        if (view.Promised() is not { } promise || !HasUnreleasedLeaderKey(view))
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.HasPromised, new Facts { Node = promise.To, At = promise.Until });
+        return new ReleaseLease(Lsn.Unknown, promise.Until - view.At, reason);
+    }
+
+    private static Decision? ReclaimAfterRollback(NodeView view)
+    {
+        if (!LockReclaim.IsAllowed(view))
+        {
+            return null;
+        }
+
+        return view.RenewalDue()
+            ? new ReclaimLease(view.Cluster?.Leader?.Version ?? DcsVersion.Absent, ReasonId.ReclaimLock)
+            : new Wait(ReasonId.ReclaimLock, view.State.Leadership.RenewAt);
+    }
+
+    private static Decision? ConfirmProvisionalLock(NodeView view)
+    {
+        if (view.Guard.Fired || view.State.Leadership.Authority is not NodeAuthority.Provisional)
+        {
+            return null;
+        }
+
+        var mayHoldLock = view.HasKey() || view.StoreIsSilent();
+        if (!mayHoldLock || !view.RenewalDue())
+        {
+            return null;
+        }
+
+        // The lease is unknown rather than lost. Because this agent has never confirmed it, the key may be created
+        // again, which is not allowed after the loss of a confirmed lease.
+        var reason = new Reason(ReasonId.ConfirmAdoption, new Facts { At = view.Authority.Until });
+        return new RenewLease(MayCreate: view.HasKey(), reason);
+    }
+
+    private static Decision? RenewWhenDue(NodeView view)
+    {
+        if (!ShouldKeepLease(view) || !view.RenewalDue())
+        {
+            return null;
+        }
+
+        var reasonId = view.StoreIsSilent() ? ReasonId.StoreSilent : ReasonId.RenewalDue;
+        return new RenewLease(
+            MayCreate: false,
+            new Reason(reasonId, new Facts { At = view.State.Leadership.Authority.Until })
+        );
+    }
+
+    private static bool ShouldKeepLease(NodeView view)
+    {
+        if (view.Guard.Fired || view.LeaderIsAnother())
+        {
+            return false;
+        }
+
+        if (view.State.Operation is Bootstrap or Switchover { Step: SwitchoverStep.Released })
+        {
+            return false;
+        }
+
+        return view.State.Leadership.Authority is NodeAuthority.Lease || HasUnreleasedLeaderKey(view);
+    }
+
+    /// <summary>
+    /// After a release, the last DCS reading can still show this node's name. Such a key does not count.
+    /// </summary>
+    private static bool HasUnreleasedLeaderKey(NodeView view) =>
+        view.HasKey() && view.At >= view.State.Leadership.HoldBackUntil;
 }

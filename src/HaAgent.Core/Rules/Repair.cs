@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Server;
@@ -7,221 +6,347 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>Has the local history left the leader's, and what is to be done about it (S5)?</summary>
+/// <summary>
+/// Detects whether the local timeline has diverged from the leader's, and repairs it with pg_rewind or by removing the
+/// data directory.
+/// </summary>
+/// <remarks>
+/// Data is changed only while another member is the running primary (invariant S5 of docs/invariants.md).
+/// </remarks>
 internal static class Repair
 {
-    private static readonly TimeSpan BetweenRefusals = TimeSpan.FromMinutes(1);
+    /// <summary>The retry interval for a failed timeline comparison that is not urgent.</summary>
+    private static readonly TimeSpan SlowRetryInterval = TimeSpan.FromMinutes(1);
 
-    public static readonly ImmutableArray<Rule> OfStoppedServer =
+    public static readonly ImmutableArray<Rule> ForStoppedServer =
     [
-        // The timeline of a crashed server is known only from its WAL files.
-        Rule.Automatic("W02", v =>
-            v.State.Lineage.State == RewindState.CheckDue && v.Directory() is { WalEnd: null }
-                ? new Wait(ReasonId.GateReadsWal)
-                : null
+        Rule.Automatic(
+            "W02",
+            "Wait until the end of the local WAL has been read before checking for divergence.",
+            WaitForWalEnd
         ),
-        // Until the new leader has checkpointed its control file speaks of the old timeline, and pg_rewind would find nothing to do.
-        Rule.Automatic("W05", v =>
-            MayRewind(v)
-            && (v.State.Lineage.State == RewindState.Needed || MustRewindBlindly(v))
-            && v.RunningPrimary() is { } leader
-            && leader.Remote is null
-            && v.Cluster?.LeaderMember is { CheckpointAfterPromote: false }
-                ? new Wait(new(ReasonId.RewindAwaitsCheckpoint, new() { Node = leader.Name }))
-                : null
+        Rule.Automatic(
+            "W05",
+            "Wait for the new leader's first checkpoint before running pg_rewind.",
+            WaitForLeaderCheckpoint
         ),
-        Rule.Automatic("W10", v =>
-            MayRewind(v)
-            && v.RunningPrimary() is { } leader
-            && (v.State.Lineage.State == RewindState.Needed || MustRewindBlindly(v))
-                ? Begin.Repair(v, new JobSpec.Rewind(leader), new(ReasonId.RewindNeeded, new() { Node = leader.Name }))
-                : null
+        Rule.Automatic(
+            "W10",
+            "Run pg_rewind if the timeline has diverged, or if the server crashed on an older timeline.",
+            Rewind
         ),
-        Rule.Automatic("W20", v => v.RunningPrimary() is { } leader
-                ? v.State.Lineage.State switch
-                {
-                    RewindState.Failed when MayDiscardAfterFailure(v) => Begin.Repair(
-                        v,
-                        new JobSpec.Discard(DiscardReason.RewindFailed, leader),
-                        ReasonId.RewindFailedDiscard
-                    ),
-                    RewindState.Needed when MayDiscard(v) => Begin.Repair(
-                        v,
-                        new JobSpec.Discard(DiscardReason.DivergedTimelines, leader),
-                        ReasonId.DivergedDiscard
-                    ),
-                    _ => null,
-                }
-                : null),
-        // The leader may not be up yet, or the last try failed for a reason that may pass: a diverged server is not started meanwhile.
-        Rule.Automatic("W40", v =>
-            (v.LeaderIsAnother() || v.Remote() is { HasAddress: true })
-            && (
-                v.State.Lineage.State == RewindState.Failed
-                    ? MayDiscardAfterFailure(v)
-                    : v.State.Lineage.State == RewindState.Needed && MayRewindOrDiscard(v)
-            )
-                ? Begin.WaitForRepair(
-                    v,
-                    new(ReasonId.RewindNeeded, new() { Node = v.Remote()?.Name ?? v.LeaderName() })
-                )
-                : null
+        Rule.Automatic(
+            "W20",
+            "Remove the data directory after divergence or a failed pg_rewind if the settings allow it.",
+            RemoveDataDirectory
         ),
-        Rule.Automatic("W50", v =>
-            IsInDoubt(v) && v.RunningPrimary() is { } leader && (IsCleanlyStopped(v) || WasPrimaryOnLeadersTimeline(v))
-                ? Compare(v, leader)
-                : null
-        ),
-        // A leader that is being promoted will publish itself as primary within moments. Starting now would only have to be undone. Its
-        // pre_promote script may take minutes, though, and clients that read want a replica. A former primary gets none of them yet.
-        Rule.Automatic("W60", v =>
-            v.State.Lineage.State == RewindState.CheckDue
-            && MayRewindOrDiscard(v)
-            && !v.BackingOff(v.State.Server.RepairFailedAt)
-            && v.LeaderIsAnother()
-            && v.RunningPrimary() is null
-            && LeaderComesUp(v)
-            && !(IsCleanlyStopped(v) && v.At >= Patience(v))
-                ? new Wait(
-                    new(ReasonId.RewindCheckDue, new() { Node = v.LeaderName() }),
-                    IsCleanlyStopped(v) ? Patience(v) : null
-                )
-                : null
+        Rule.Automatic("W40", "Keep a diverged server stopped until it can be repaired.", WaitForRepair),
+        Rule.Automatic("W50", "Compare timelines with the leader before starting PostgreSQL.", CompareStoppedServer),
+        Rule.Automatic(
+            "W60",
+            "Wait for the new leader to finish its promotion before comparing timelines.",
+            WaitForLeaderPromotion
         ),
     ];
 
-    public static readonly Rule CompareRunning = Rule.Automatic("W70", v =>
-        IsInDoubt(v) && v.RunningPrimary() is { } leader && !HasFailedLately(v) ? Compare(v, leader) : null
+    public static readonly Rule CompareTimelines = Rule.Automatic(
+        "W70",
+        "Compare timelines with the leader if the running replica may have diverged.",
+        CompareRunningServer
     );
 
-    /// <summary>For one that is starting up, too: what it needs to come up may be in nobody's WAL any more.</summary>
-    public static readonly ImmutableArray<Rule> OfRunningReplica =
+    /// <summary>
+    /// These rules also apply to a standby that is starting up, because it may be waiting for WAL that no member has.
+    /// </summary>
+    public static readonly ImmutableArray<Rule> ForRunningReplica =
     [
-        CompareRunning,
-        Rule.Automatic("W80", v => v.RunningPrimary() is { } leader && !v.BackingOff(v.State.Server.RepairFailedAt)
-                ? v.State.Lineage.State switch
-                {
-                    RewindState.Needed when MayRewindOrDiscard(v) => new StartJob(
-                        new JobSpec.Stop($"running pg_rewind from {leader.Name}"),
-                        new(ReasonId.RewindNeeded, new() { Node = leader.Name })
-                    ),
-                    RewindState.Failed when MayDiscardAfterFailure(v) => new StartJob(
-                        new JobSpec.Stop("reinitializing due to diverged timelines"),
-                        ReasonId.RewindFailedDiscard
-                    ),
-                    _ => null,
-                }
-                : null),
+        CompareTimelines,
+        Rule.Automatic("W80", "Stop a diverged replica so that it can be rewound or reinitialized.", StopForRepair),
     ];
 
     /// <summary>
-    /// A running replica whose leader's timeline has the number of its own does not connect before the two were compared: PostgreSQL asks for WAL
-    /// from the beginning of a segment on, and would write the leader's over that by which a difference shows. A comparison that
-    /// fails holds nobody up.
-    /// </summary>
-    public static bool MustCompareFirst(NodeView v) =>
-        v.State.Lineage.State == RewindState.CheckDue
-        && HasNumberOfLeader(v)
-        && !v.Unlocked()
-        && v.RunningPrimary() is not null
-        && !v.Paused()
-        && !HasFailedLately(v);
-
-    /// <summary>The settings allow what would bring the local server back to the leader's history.</summary>
-    public static bool IsAllowed(NodeView v) =>
-        v.State.Lineage.State == RewindState.Failed ? MayDiscardAfterFailure(v) : MayRewindOrDiscard(v);
-
-    /// <summary>What a failed rewind has left may be removed, and another node is the running primary (S5).</summary>
-    public static bool MayDiscardNow(NodeView v) =>
-        v.State.Lineage.State == RewindState.Failed
-        && MayDiscardAfterFailure(v)
-        && v.RunningPrimary() is not null
-        && !v.BackingOff(v.State.Server.RepairFailedAt);
-
-    private static Decision? Compare(NodeView v, Upstream leader) =>
-        Begin.Repair(v, new JobSpec.Compare(leader), new(ReasonId.RewindCheckDue, new() { Node = leader.Name }));
-
-    /// <summary>
-    /// After a crash the local end of history is not known before recovery, and recovering as a replica would serve rows that may
-    /// not have survived. pg_rewind recovers first by itself, and finds out itself whether there is anything to do.
+    /// Returns whether the replica must not connect to the leader until their timelines have been compared.
     /// </summary>
     /// <remarks>
-    /// After a rollback of the DCS, a higher timeline number does not prove that the leader's history is newer.
+    /// This applies if both timelines have the same ID. PostgreSQL requests WAL from the start of a segment, so
+    /// streaming would overwrite the records that show a divergence. After a failed comparison the replica may connect.
     /// </remarks>
-    private static bool MustRewindBlindly(NodeView v) =>
-        v.State.Lineage.State == RewindState.CheckDue
-        && !IsCleanlyStopped(v)
-        && !v.State.Store.HasRolledBack
-        && v.Cluster?.LeaderMember?.Timeline > v.DirectoryTimeline()
-        && !IsOlderCopy(v);
+    public static bool MustCompareFirst(NodeView view)
+    {
+        if (view.State.Lineage.State != RewindState.CheckDue || !HasLeadersTimelineId(view))
+        {
+            return false;
+        }
+
+        var canCompare = !view.Unlocked() && view.RunningPrimary() is not null && !view.Paused();
+        return canCompare && !HasComparisonFailedRecently(view);
+    }
+
+    /// <summary>Returns whether the settings allow the agent to repair the diverged server.</summary>
+    public static bool IsAllowed(NodeView view) =>
+        view.State.Lineage.State == RewindState.Failed ? MayRemoveAfterFailedRewind(view) : MayRewindOrRemove(view);
+
+    /// <summary>Returns whether the data directory left by a failed pg_rewind can be removed now.</summary>
+    public static bool MayDiscardNow(NodeView view)
+    {
+        if (view.State.Lineage.State != RewindState.Failed || !MayRemoveAfterFailedRewind(view))
+        {
+            return false;
+        }
+
+        return view.RunningPrimary() is not null && !view.BackingOff(view.State.Server.RepairFailedAt);
+    }
+
+    private static Decision? WaitForWalEnd(NodeView view)
+    {
+        if (view.State.Lineage.State != RewindState.CheckDue || view.Directory() is not { WalEnd: null })
+        {
+            return null;
+        }
+
+        // The timeline of a crashed server is known only from its WAL files.
+        return new Wait(ReasonId.GateReadsWal);
+    }
+
+    private static Decision? WaitForLeaderCheckpoint(NodeView view)
+    {
+        if (!ShouldRewind(view) || view.RunningPrimary() is not { Remote: null } leader)
+        {
+            return null;
+        }
+
+        // Until that checkpoint, the leader's control file shows the old timeline and pg_rewind finds nothing to do.
+        return view.Cluster?.LeaderMember is { CheckpointAfterPromote: false }
+            ? new Wait(new Reason(ReasonId.RewindAwaitsCheckpoint, new Facts { Node = leader.Name }))
+            : null;
+    }
+
+    private static Decision? Rewind(NodeView view)
+    {
+        if (!ShouldRewind(view) || view.RunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name });
+        return Begin.Repair(view, new JobSpec.Rewind(leader), reason);
+    }
+
+    private static Decision? RemoveDataDirectory(NodeView view)
+    {
+        if (view.RunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        if (view.State.Lineage.State == RewindState.Failed && MayRemoveAfterFailedRewind(view))
+        {
+            var job = new JobSpec.Discard(DiscardReason.RewindFailed, leader);
+            return Begin.Repair(view, job, ReasonId.RewindFailedDiscard);
+        }
+
+        if (view.State.Lineage.State == RewindState.Needed && MayRemoveDivergedData(view))
+        {
+            var job = new JobSpec.Discard(DiscardReason.DivergedTimelines, leader);
+            return Begin.Repair(view, job, ReasonId.DivergedDiscard);
+        }
+
+        return null;
+    }
+
+    private static Decision? WaitForRepair(NodeView view)
+    {
+        var hasRepairSource = view.LeaderIsAnother() || view.Remote() is { HasAddress: true };
+        if (!hasRepairSource || !view.HasLeftHistory() || !IsAllowed(view))
+        {
+            return null;
+        }
+
+        // The leader is not up yet, or the last attempt failed for a reason that may be temporary.
+        var source = view.Remote()?.Name ?? view.LeaderName();
+        return Begin.WaitForRepair(view, new Reason(ReasonId.RewindNeeded, new Facts { Node = source }));
+    }
+
+    private static Decision? CompareStoppedServer(NodeView view)
+    {
+        if (!NeedsComparison(view) || view.RunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        return HasConsistentControlFile(view) || WasPrimaryOnLeadersTimeline(view)
+            ? StartComparison(view, leader)
+            : null;
+    }
+
+    private static Decision? WaitForLeaderPromotion(NodeView view)
+    {
+        var isRepairPossible = MayRewindOrRemove(view) && !view.BackingOff(view.State.Server.RepairFailedAt);
+        if (view.State.Lineage.State != RewindState.CheckDue || !isRepairPossible || !IsLeaderAboutToBePrimary(view))
+        {
+            return null;
+        }
+
+        // A promotion usually takes moments, and a server that is started now might have to be stopped again for
+        // pg_rewind.
+        var reason = new Reason(ReasonId.RewindCheckDue, new Facts { Node = view.LeaderName() });
+        if (!HasConsistentControlFile(view))
+        {
+            return new Wait(reason);
+        }
+
+        // A pre_promote script can take minutes, so limit the wait: read-only clients need a replica. A former primary
+        // is kept out of load balancing until it has been checked.
+        var stoppedAt = view.Postgres.Process is ServerProcess.None { Since: { } since } ? since : view.At;
+        var deadline = stoppedAt + view.Settings.LoopWait + view.Settings.RetryTimeout;
+        return view.At < deadline ? new Wait(reason, deadline) : null;
+    }
+
+    private static Decision? CompareRunningServer(NodeView view)
+    {
+        if (!NeedsComparison(view) || view.RunningPrimary() is not { } leader || HasComparisonFailedRecently(view))
+        {
+            return null;
+        }
+
+        return StartComparison(view, leader);
+    }
+
+    private static Decision? StopForRepair(NodeView view)
+    {
+        if (view.RunningPrimary() is not { } leader || view.BackingOff(view.State.Server.RepairFailedAt))
+        {
+            return null;
+        }
+
+        if (view.State.Lineage.State == RewindState.Needed && MayRewindOrRemove(view))
+        {
+            var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name });
+            return new StartJob(new JobSpec.Stop($"running pg_rewind from {leader.Name}"), reason);
+        }
+
+        if (view.State.Lineage.State == RewindState.Failed && MayRemoveAfterFailedRewind(view))
+        {
+            return new StartJob(
+                new JobSpec.Stop("reinitializing due to diverged timelines"),
+                ReasonId.RewindFailedDiscard
+            );
+        }
+
+        return null;
+    }
+
+    private static Decision? StartComparison(NodeView view, Upstream leader)
+    {
+        var reason = new Reason(ReasonId.RewindCheckDue, new Facts { Node = leader.Name });
+        return Begin.Repair(view, new JobSpec.Compare(leader), reason);
+    }
+
+    private static bool ShouldRewind(NodeView view) =>
+        MayRewind(view) && (view.State.Lineage.State == RewindState.Needed || MustRewindWithoutComparison(view));
 
     /// <summary>
-    /// The WAL ends before the cluster left this timeline. Crash recovery would append a checkpoint record that the
-    /// leader's history lacks and that pg_rewind does not remove, so the server must recover as a standby.
+    /// After a crash, the end of the local timeline is unknown until recovery has run, and recovering as a replica
+    /// could serve rows that the cluster has lost. pg_rewind runs crash recovery itself and then determines whether a
+    /// rewind is needed.
     /// </summary>
-    private static bool IsOlderCopy(NodeView v) =>
-        v.State.Data.BehindAt is not null
-        || (
-            v.Directory()?.WalEnd is { } end
-            && v.Cluster?.History is { } history
-            && history.Any(line => line.ParentTimeline == end.Timeline && end.Lsn < line.SwitchPoint)
-        );
+    private static bool MustRewindWithoutComparison(NodeView view)
+    {
+        if (view.State.Lineage.State != RewindState.CheckDue || HasConsistentControlFile(view))
+        {
+            return false;
+        }
 
+        // After a rollback of the DCS, a higher timeline ID does not prove that the leader's history is newer.
+        var isLeaderOnNewerTimeline =
+            !view.State.Store.HasRolledBack && view.Cluster?.LeaderMember?.Timeline > view.DirectoryTimeline();
+        return isLeaderOnNewerTimeline && !EndsBeforeSwitchPoint(view);
+    }
+
+    /// <summary>Returns whether the local WAL ends before the point at which the cluster left this timeline.</summary>
     /// <remarks>
-    /// Not while nobody leads: who might has no time for it. Where the settings allow no repair, the answer still decides whether the server gets readers. One that
-    /// streams needs no comparison for that.
+    /// Such a server must recover as a standby. Crash recovery would append a checkpoint record that the leader does
+    /// not have and that pg_rewind does not remove.
     /// </remarks>
-    private static bool IsInDoubt(NodeView v) =>
-        !v.Unlocked()
-        && v.State.Lineage.State == RewindState.CheckDue
-        && (
-            MayRewindOrDiscard(v)
-            || HasNumberOfLeader(v)
-            || v.Sql() is { InRecovery: true, ReplicationState: not "streaming" }
-        );
+    private static bool EndsBeforeSwitchPoint(NodeView view)
+    {
+        if (view.State.Data.BehindAt is not null)
+        {
+            return true;
+        }
 
-    private static bool IsCleanlyStopped(NodeView v) =>
-        v.Directory()
+        return view.Directory()?.WalEnd is { } end
+            && view.Cluster?.History is { } history
+            && history.Any(entry => entry.ParentTimeline == end.Timeline && end.Lsn < entry.SwitchPoint);
+    }
+
+    private static bool NeedsComparison(NodeView view)
+    {
+        // Skip the check during an election: it would delay the candidates.
+        if (view.Unlocked() || view.State.Lineage.State != RewindState.CheckDue)
+        {
+            return false;
+        }
+
+        // Even if the settings allow no repair, the result decides whether the replica may serve reads. A streaming
+        // replica needs no comparison for that, unless its timeline ID is ambiguous.
+        return MayRewindOrRemove(view)
+            || HasLeadersTimelineId(view)
+            || view.Sql() is { InRecovery: true, ReplicationState: not "streaming" };
+    }
+
+    /// <summary>
+    /// Returns whether the control file shows a clean shutdown or a standby, so that no crash recovery is pending.
+    /// </summary>
+    private static bool HasConsistentControlFile(NodeView view) =>
+        view.Directory()
             is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery };
 
-    /// <summary>Two servers that were promoted from one history may have given their timelines the same number.</summary>
-    private static bool WasPrimaryOnLeadersTimeline(NodeView v) =>
-        v.Directory() is { HasStandbySignal: false } directory
-        && directory.Checkpoint.Timeline == v.Cluster?.LeaderMember?.Timeline;
-
-    /// <summary>PostgreSQL would stream though the histories differ. That must be known, also where nothing may be done about it.</summary>
-    private static bool HasNumberOfLeader(NodeView v) =>
-        (v.Sql()?.Timeline ?? v.Directory()?.Checkpoint.Timeline) is { Value: > 1 } own
-        && own == v.Cluster?.LeaderMember?.Timeline;
+    /// <summary>Two servers that were promoted independently may have chosen the same timeline ID.</summary>
+    private static bool WasPrimaryOnLeadersTimeline(NodeView view) =>
+        view.Directory() is { HasStandbySignal: false } directory
+        && directory.Checkpoint.Timeline == view.Cluster?.LeaderMember?.Timeline;
 
     /// <summary>
-    /// A replica that streams is most likely well, and each comparison that the leader refuses (a login, a missing right) is a line in two
-    /// logs: it is tried again after a minute only.
+    /// With equal timeline IDs, PostgreSQL streams even if the histories differ. Timeline 1 is exempt because no
+    /// promotion creates it.
     /// </summary>
-    private static bool HasFailedLately(NodeView v) =>
-        v.BackingOff(v.State.Server.RepairFailedAt)
-        || (
-            (v.Remote() is not null || v.Sql() is { ReplicationState: "streaming" })
-            && v.State.Server.RepairFailedAt is { } at
-            && v.At < at + BetweenRefusals
-        );
+    private static bool HasLeadersTimelineId(NodeView view) =>
+        (view.Sql()?.Timeline ?? view.Directory()?.Checkpoint.Timeline) is { Value: > 1 } localTimeline
+        && localTimeline == view.Cluster?.LeaderMember?.Timeline;
 
-    /// <summary>When a whole cluster is to follow another one, all its members have left that one's history: no setting means to remove them all.</summary>
-    private static bool MayDiscard(NodeView v) =>
-        v.Settings.RemoveDataDirectoryOnDivergedTimelines && v.Settings.Standby is null && !v.HasNewerHistory();
+    private static bool HasComparisonFailedRecently(NodeView view)
+    {
+        var failedAt = view.State.Server.RepairFailedAt;
+        if (view.BackingOff(failedAt))
+        {
+            return true;
+        }
 
-    private static bool MayRewind(NodeView v) => v.Settings.UsePgRewind && !v.HasNewerHistory();
+        // A streaming replica is probably healthy, and each rejected comparison (a failed login, a missing privilege)
+        // is logged on both servers. Retry less often in that case, and for a remote primary.
+        var retriesSlowly = view.Remote() is not null || view.Sql() is { ReplicationState: "streaming" };
+        return retriesSlowly && view.At < failedAt + SlowRetryInterval;
+    }
 
-    private static bool MayRewindOrDiscard(NodeView v) => MayRewind(v) || MayDiscard(v);
+    /// <summary>
+    /// Never true in a standby cluster: when its source changes, all members may diverge at once, and the setting is
+    /// not meant to remove every copy of the data.
+    /// </summary>
+    private static bool MayRemoveDivergedData(NodeView view) =>
+        view.Settings.RemoveDataDirectoryOnDivergedTimelines
+        && view.Settings.Standby is null
+        && !view.HasNewerHistory();
 
-    private static bool MayDiscardAfterFailure(NodeView v) =>
-        (v.Settings.RemoveDataDirectoryOnRewindFailure && !v.HasNewerHistory()) || MayDiscard(v);
+    private static bool MayRewind(NodeView view) => view.Settings.UsePgRewind && !view.HasNewerHistory();
 
-    private static bool LeaderComesUp(NodeView v) =>
-        v.Cluster?.LeaderMember is { ConnUrl: not null, Role: "replica" or "promoted" or "primary" };
+    private static bool MayRewindOrRemove(NodeView view) => MayRewind(view) || MayRemoveDivergedData(view);
 
-    private static Instant Patience(NodeView v) =>
-        (v.Postgres.Process is ServerProcess.None { Since: { } since } ? since : v.At)
-        + v.Settings.LoopWait
-        + v.Settings.RetryTimeout;
+    private static bool MayRemoveAfterFailedRewind(NodeView view) =>
+        (view.Settings.RemoveDataDirectoryOnRewindFailure && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
+
+    private static bool IsLeaderAboutToBePrimary(NodeView view) =>
+        view.LeaderIsAnother()
+        && view.RunningPrimary() is null
+        && view.Cluster?.LeaderMember is { ConnUrl: not null, Role: "replica" or "promoted" or "primary" };
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Server;
@@ -7,83 +8,139 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>While a job runs: its permits, its cancellation, and otherwise patience.</summary>
+/// <summary>Supervises a running job, such as a start, a stop, pg_rewind or a base backup.</summary>
 internal static class RunningJob
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        new("J20", v =>
-            v.Job is { Permit: not null } job
-                ? new AnswerPermit(
-                    job.Id,
-                    MayRepair(v, job),
-                    new(
-                        MayRepair(v, job) ? ReasonId.PermitGranted : ReasonId.PermitRefused,
-                        new() { Node = v.RunningPrimary()?.Name ?? v.LeaderName() }
-                    )
-                )
-                : null
+        new(
+            "J20",
+            "Let a job change the data directory only if another member is the running primary of this cluster.",
+            GrantOrDenyPermission
         ),
-        new("J40", v =>
-            v.Job is { CancelRequested: false } job && WhyPointless(v, job) is { } why
-                ? new CancelJob(job.Id, why)
-                : null
+        new("J40", "Cancel a job that is no longer needed.", CancelObsoleteJob),
+        new(
+            "J60",
+            "Release the leader lock while the data directory is being rewound, removed or created.",
+            ReleaseDuringRepair
         ),
-        // An operator's hand put the key here. What is being repaired can lead nobody, and who has what it lacks would wait for it.
-        new("J60", v =>
-            v.HasKey() && v.HasLease() && v.Job is { Spec: JobSpec.Rewind or JobSpec.Discard or JobSpec.BaseBackup } job
-                ? new ReleaseLease(default, v.Settings.Ttl, new(ReasonId.LeaderUnderRepair, new() { Text = job.Label }))
-                : null
-        ),
-        new("J90", v =>
-            v.Job is { } job
-                ? new Wait(new(ReasonId.JobRunning, new() { Text = job.Label, Node = v.HasLease() ? v.Self : default }))
-                : null
-        ),
+        new("J90", "Wait for the job to finish.", WaitForJob),
     ];
 
-    private static Reason? WhyPointless(NodeView v, JobView job) =>
-        job.Spec switch
+    private static Decision? GrantOrDenyPermission(NodeView view)
+    {
+        if (view.Job is not { Permit: not null } job)
         {
-            { MayBeCut: true } when v.State.ShutdownRequested => new(ReasonId.EndCancelJob, new() { Text = job.Label }),
+            return null;
+        }
 
-            // The key is not kept for an answer that nobody needs any more.
-            JobSpec.PrePromote asked when Promotion.IsPointless(v, asked) => ReasonId.PrePromoteCalledOff,
+        var isGranted = MayChangeDataDirectory(view, job);
+        var reasonId = isGranted ? ReasonId.PermitGranted : ReasonId.PermitRefused;
+        var primary = view.RunningPrimary()?.Name ?? view.LeaderName();
+        return new AnswerPermit(job.Id, isGranted, new Reason(reasonId, new Facts { Node = primary }));
+    }
 
-            // The store had lost its data, and who has the cluster's is back: what is being made here would be a second writer beside it (S1).
-            JobSpec.Bootstrap
-            or JobSpec.BaseBackup
-                when v.State.Operation is Bootstrap
-                    && v.Cluster is { } cluster
-                    && (v.LeaderIsAnother() || cluster.HasValidInitialize) => new(
-                ReasonId.BootstrappedByAnother,
-                new() { Node = v.LeaderName(), Text = cluster.Initialize }
-            ),
+    private static Decision? CancelObsoleteJob(NodeView view)
+    {
+        if (view.Job is not { CancelRequested: false } job)
+        {
+            return null;
+        }
 
-            // Who might lead has no time for a leader that is gone.
-            JobSpec.Compare or JobSpec.ReceiveRest when v.Unlocked() => new(
-                ReasonId.ComparisonPointless,
-                new() { Text = job.Label }
-            ),
-            JobSpec.CheckPromotion when v.Unlocked() => new(ReasonId.ComparisonPointless, new() { Text = job.Label }),
-            _ => null,
-        };
+        return FindReasonToCancel(view, job) is { } reason ? new CancelJob(job.Id, reason) : null;
+    }
 
-    /// <summary>Another node is the known, reachable, running primary of the same system identifier (S5).</summary>
-    private static bool MayRepair(NodeView v, JobView job) =>
-        v.Cluster is { } cluster
-        && v.RunningPrimary() is { } primary
-        && (job.Spec is JobSpec.Discard { Reason: DiscardReason.Requested } || !v.HasNewerHistory())
-        && (
-            v.Directory() is { } directory
-                ? cluster.Initialize == directory.SystemIdentifier
-                : IsAskedFor(v, job, cluster)
-        )
-        && (job.Spec is not JobSpec.Rewind { Leader.Name: var from } || from == primary.Name); // another may lead since it was begun
+    private static Decision? ReleaseDuringRepair(NodeView view)
+    {
+        if (!view.HoldsLock() || view.Job is not { Spec: JobSpec.Rewind or JobSpec.Discard or JobSpec.BaseBackup } job)
+        {
+            return null;
+        }
 
-    /// <summary>What lies here is no database, and the operator has asked for one in its place.</summary>
-    private static bool IsAskedFor(NodeView v, JobView job, ClusterState cluster) =>
-        v.Postgres.Directory is DataDirectory.Foreign
-        && job.Spec is JobSpec.Discard { SystemIdentifier: var wanted }
-        && cluster.Initialize == wanted;
+        // The leader key was written by hand. This node cannot lead, and the members with intact data would wait for
+        // it.
+        var reason = new Reason(ReasonId.LeaderUnderRepair, new Facts { Text = job.Label });
+        return new ReleaseLease(Lsn.Unknown, view.Settings.Ttl, reason);
+    }
+
+    private static Decision? WaitForJob(NodeView view)
+    {
+        if (view.Job is not { } job)
+        {
+            return null;
+        }
+
+        var lockHolder = view.HasLease() ? view.Self : NodeName.Nobody;
+        return new Wait(new Reason(ReasonId.JobRunning, new Facts { Text = job.Label, Node = lockHolder }));
+    }
+
+    private static Reason? FindReasonToCancel(NodeView view, JobView job)
+    {
+        switch (job.Spec)
+        {
+            case { MayBeCut: true } when view.State.ShutdownRequested:
+                return new Reason(ReasonId.EndCancelJob, new Facts { Text = job.Label });
+
+            // Do not hold the lock while waiting for a script whose result no longer matters.
+            case JobSpec.PrePromote script when Promotion.IsPointless(view, script):
+                return ReasonId.PrePromoteCalledOff;
+
+            // The DCS had lost its data, and a member of the existing cluster is back. Continuing would create a second
+            // primary.
+            case JobSpec.Bootstrap
+            or JobSpec.BaseBackup when IsBootstrapSuperseded(view):
+                return new Reason(
+                    ReasonId.BootstrappedByAnother,
+                    new Facts { Node = view.LeaderName(), Text = view.Cluster?.Initialize }
+                );
+
+            // These jobs would keep this node out of the election.
+            case JobSpec.Compare
+            or JobSpec.ReceiveRest
+            or JobSpec.CheckPromotion when view.Unlocked():
+                return new Reason(ReasonId.ComparisonPointless, new Facts { Text = job.Label });
+
+            default:
+                return null;
+        }
+    }
+
+    private static bool IsBootstrapSuperseded(NodeView view) =>
+        view.State.Operation is Bootstrap && (view.LeaderIsAnother() || view.Cluster is { HasValidInitialize: true });
+
+    /// <summary>
+    /// Checks invariant S5 of docs/invariants.md: another member must be the running primary, with the same system
+    /// identifier.
+    /// </summary>
+    private static bool MayChangeDataDirectory(NodeView view, JobView job)
+    {
+        if (view.Cluster is not { } cluster || view.RunningPrimary() is not { } primary)
+        {
+            return false;
+        }
+
+        if (view.HasNewerHistory() && job.Spec is not JobSpec.Discard { Reason: DiscardReason.Requested })
+        {
+            return false;
+        }
+
+        // The leader may have changed since the job started.
+        if (job.Spec is JobSpec.Rewind { Leader.Name: var source } && source != primary.Name)
+        {
+            return false;
+        }
+
+        return view.Directory() is { } directory
+            ? cluster.Initialize == directory.SystemIdentifier
+            : IsReinitializingInvalidDirectory(view, job, cluster);
+    }
+
+    /// <summary>
+    /// Returns whether the directory holds no database, and an operator has asked to replace it with a replica of this
+    /// cluster.
+    /// </summary>
+    private static bool IsReinitializingInvalidDirectory(NodeView view, JobView job, ClusterState cluster) =>
+        view.Postgres.Directory is DataDirectory.Foreign
+        && job.Spec is JobSpec.Discard { SystemIdentifier: var expectedId }
+        && cluster.Initialize == expectedId;
 }

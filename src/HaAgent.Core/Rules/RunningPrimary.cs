@@ -2,60 +2,134 @@ using System.Collections.Immutable;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
 using HaAgent.Core.Server;
 using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>PostgreSQL runs here as primary. Whether it may go on at all is decided before (F and L rules).</summary>
+/// <summary>
+/// Rules for a node whose server runs as primary. The fencing and renewal rules have already allowed it to keep
+/// running.
+/// </summary>
 internal static class RunningPrimary
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        new("P05", v =>
-            v.Authority is NodeAuthority.Consent && (v.StoreIsSilent() || (v.Unlocked() && !v.RenewalDue()))
-                ? new Wait(ReasonId.MembersAgree, v.Unlocked() ? v.State.Leadership.RenewAt : null)
-                : null
+        new(
+            "P05",
+            "Remain primary without a lease while all members acknowledge it in failsafe mode.",
+            ContinueInFailsafeMode
         ),
-        new("P10", v =>
-            v.StoreIsSilent() ? new Wait(new(ReasonId.StoreSilent, new() { At = v.Authority.Until })) : null
+        new("P10", "Wait while the DCS is unavailable.", WaitForDcs),
+        Rule.Automatic(
+            "P20",
+            "Fence a primary without the lock if the cluster has reached a newer timeline.",
+            FenceIfTimelineIsBehind
         ),
-        // A restarted agent, or the end of a pause: nobody holds the key. A primary that knows of no newer timeline may take it.
-        Rule.Automatic("P20", v =>
-            v.Cluster is { Leader: null, ClusterTimeline: var recorded }
-            && Timeline.Max(recorded, Eligibility.NewestTimeline(v)) is var newest
-            && v.Timeline().IsKnown
-            && v.Timeline() < newest
-                ? new Fence(
-                    v.At,
-                    new(ReasonId.TimelineBehind, new() { MyTimeline = v.Timeline(), TheirTimeline = newest })
-                )
-                : null
+        new("P30", "Try to acquire the leader lock if it is free.", AcquireFreeLock),
+        Rule.Automatic(
+            "P35",
+            "Wait until the leader lock is confirmed after an agent restart or a pause.",
+            WaitForLockConfirmation
         ),
-        // A new key only: an old one that hangs on a lost lease is renewed (L30).
-        new("P30", v => v.Unlocked() && v.RenewalDue() ? new RaceForLease(ReasonId.NoLeaderPrimary) : null),
-        Rule.Automatic("P35", v =>
-            v.State.Leadership.Authority is NodeAuthority.Provisional
-                ? new Wait(new(ReasonId.ConfirmAdoption, new() { At = v.Authority.Until }), v.State.Leadership.RenewAt)
-                : null
+        new(
+            "U50",
+            "During a pause, leave a primary running even though it does not hold the lock.",
+            ContinueWithoutLock
         ),
-        // Only under pause: else it would have been fenced. The last try to take the key was refused a moment ago, or another has it.
-        new("U50", v =>
-            !v.HasKey()
-                ? new Wait(ReasonId.PausePrimaryWithoutLease, v.Unlocked() ? v.State.Leadership.RenewAt : null)
-                : null
+        Rule.Automatic(
+            "P36",
+            "Demote the primary if the cluster has been configured as a standby cluster.",
+            DemoteInStandbyCluster
         ),
-        // The remote primary may write by now. What clients were told of here goes there first, if anybody streams it.
-        Rule.Automatic("P36", v =>
-            v.Settings.Standby is not null && v.HasLease()
-                ? new StartJob(
-                    new JobSpec.StopForDemotion(),
-                    new(ReasonId.NoPrimaryInStandbyCluster, new() { Node = v.Remote()!.Name })
-                ) // there is one
-                : null
-        ),
-        .. Switchover.OnRequest,
-        new("P90", v => new Wait(new(ReasonId.Steady, new() { Node = v.Self }))),
+        .. SwitchoverRules.ForPrimary,
+        new("P90", "Continue as the leader.", ContinueAsLeader),
     ];
+
+    private static Decision? ContinueInFailsafeMode(NodeView view)
+    {
+        if (view.Authority is not NodeAuthority.Consent)
+        {
+            return null;
+        }
+
+        if (view.StoreIsSilent())
+        {
+            return new Wait(ReasonId.MembersAgree);
+        }
+
+        // The DCS is back and the lock is free. Rule P30 acquires it when the next attempt is due.
+        return view.Unlocked() && !view.RenewalDue()
+            ? new Wait(ReasonId.MembersAgree, view.State.Leadership.RenewAt)
+            : null;
+    }
+
+    private static Decision? WaitForDcs(NodeView view) =>
+        view.StoreIsSilent()
+            ? new Wait(new Reason(ReasonId.StoreSilent, new Facts { At = view.Authority.Until }))
+            : null;
+
+    private static Decision? FenceIfTimelineIsBehind(NodeView view)
+    {
+        // After an agent restart or a pause, a primary may find the lock free. It must not take the lock if another
+        // member has been promoted in the meantime.
+        if (view.Cluster is not { Leader: null } cluster)
+        {
+            return null;
+        }
+
+        var newest = Timeline.Max(cluster.ClusterTimeline, Eligibility.NewestTimeline(view));
+        if (!view.Timeline().IsKnown || view.Timeline() >= newest)
+        {
+            return null;
+        }
+
+        var facts = new Facts { MyTimeline = view.Timeline(), TheirTimeline = newest };
+        return new Fence(view.At, new Reason(ReasonId.TimelineBehind, facts));
+    }
+
+    private static Decision? AcquireFreeLock(NodeView view)
+    {
+        // This only creates a missing key. Rule L30 renews a key that already has this node's name.
+        return view.Unlocked() && view.RenewalDue() ? new RaceForLease(ReasonId.NoLeaderPrimary) : null;
+    }
+
+    private static Decision? WaitForLockConfirmation(NodeView view)
+    {
+        if (view.State.Leadership.Authority is not NodeAuthority.Provisional)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.ConfirmAdoption, new Facts { At = view.Authority.Until });
+        return new Wait(reason, view.State.Leadership.RenewAt);
+    }
+
+    private static Decision? ContinueWithoutLock(NodeView view)
+    {
+        if (view.HasKey())
+        {
+            return null;
+        }
+
+        // Outside a pause this primary would have been fenced. Either another member holds the lock, or the last
+        // attempt to acquire it has just failed.
+        return new Wait(ReasonId.PausePrimaryWithoutLease, view.Unlocked() ? view.State.Leadership.RenewAt : null);
+    }
+
+    private static Decision? DemoteInStandbyCluster(NodeView view)
+    {
+        if (view.Remote() is not { } remote || !view.HasLease())
+        {
+            return null;
+        }
+
+        // The remote primary may already accept writes. A clean shutdown first sends all acknowledged commits to the
+        // servers that stream from this one.
+        var reason = new Reason(ReasonId.NoPrimaryInStandbyCluster, new Facts { Node = remote.Name });
+        return new StartJob(new JobSpec.StopForDemotion(), reason);
+    }
+
+    private static Decision? ContinueAsLeader(NodeView view) =>
+        new Wait(new Reason(ReasonId.Steady, new Facts { Node = view.Self }));
 }

@@ -6,63 +6,100 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>PostgreSQL runs here in recovery: promote it, have it follow the leader, or race for the key when nobody leads.</summary>
+/// <summary>
+/// Rules for a node whose server runs in recovery: promote it, follow the leader, or take part in the election.
+/// </summary>
 internal static class RunningReplica
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        .. Promotion.Rules,
-        new("R25", v => v.StoreIsSilent() ? new Wait(ReasonId.StoreSilent) : null),
-        // Ready, and nothing else: a job begun now would be in the way of taking over.
-        Rule.Automatic("R30", v =>
-            v.LeaderIsAnother() && v.RequestNamesMe() && !v.HasLeftHistory()
-                ? new Wait(new(ReasonId.AwaitingHandOver, new() { Node = v.LeaderName() }))
-                : null
+        .. Promotion.All,
+        new("R25", "Wait while the DCS is unavailable.", WaitForDcs),
+        Rule.Automatic(
+            "R30",
+            "Stay ready to take over while a switchover or failover request names this node.",
+            WaitForHandover
         ),
-        .. Repair.OfRunningReplica,
-        Rule.Automatic("R33", v =>
-            v.HasLeftHistory() && v.HasNewerHistory()
-                ? new Wait(new(ReasonId.NewerHistoryKept, new() { MyTimeline = v.Timeline() }))
-                : null
+        .. Repair.ForRunningReplica,
+        Rule.Automatic(
+            "R33",
+            "Keep diverged data that may be newer than the leader's until an operator reinitializes it.",
+            KeepNewerHistory
         ),
-        Rule.Automatic("R34", v =>
-            v.LeaderIsAnother() && v.HasLeftHistory()
-                ? new Wait(
-                    new(
-                        Repair.IsAllowed(v) ? ReasonId.RewindNeeded : ReasonId.DivergedAndLeft,
-                        new() { Node = v.LeaderName(), MyTimeline = v.Timeline() }
-                    )
-                )
-                : null
+        Rule.Automatic("R34", "Wait while the replica has diverged and is not being repaired.", WaitWhileDiverged),
+        Rule.Automatic(
+            "R36",
+            "Wait to be removed from the synchronous standbys before restarting to copy logical slots.",
+            WaitForSyncRelease
         ),
-        Rule.Automatic("R36", v =>
-            !WantedSlots.ToCopy(v).IsEmpty && SyncRelease.Until(v) is { } until
-                ? new Wait(ReasonId.AwaitsSyncRelease, until)
-                : null
+        Rule.Automatic(
+            "R38",
+            "Stop PostgreSQL and copy missing permanent logical slots from the leader.",
+            CopyLogicalSlots
         ),
-        // PostgreSQL reads them only when it starts.
-        Rule.Automatic("R38", v =>
-            WantedSlots.ToCopy(v) is { IsEmpty: false } slots && v.LeaderUpstream() is { } leader
-                ? Begin.Repair(
-                    v,
-                    new JobSpec.CopySlots(leader, slots),
-                    new(
-                        ReasonId.LogicalSlotsMissing,
-                        new() { Text = string.Join(", ", slots.Select(slot => slot.Name)) }
-                    )
-                )
-                : null
-        ),
-        new("R40", v =>
-            v.LeaderIsAnother()
-                ? new Wait(
-                    new(
-                        v.Paused() || v.Upstream() is not null ? ReasonId.Following : ReasonId.FollowingNobody,
-                        new() { Node = v.LeaderName() }
-                    )
-                )
-                : null
-        ),
-        .. Race.Rules,
+        new("R40", "Follow the leader.", FollowLeader),
+        .. Race.All,
     ];
+
+    private static Decision? WaitForDcs(NodeView view) => view.StoreIsSilent() ? new Wait(ReasonId.StoreSilent) : null;
+
+    private static Decision? WaitForHandover(NodeView view)
+    {
+        if (!view.LeaderIsAnother() || !view.RequestNamesMe() || view.HasLeftHistory())
+        {
+            return null;
+        }
+
+        // Keep the following rules from starting a job, which would delay the takeover.
+        return new Wait(new Reason(ReasonId.AwaitingHandOver, new Facts { Node = view.LeaderName() }));
+    }
+
+    private static Decision? KeepNewerHistory(NodeView view)
+    {
+        if (!view.HasLeftHistory() || !view.HasNewerHistory())
+        {
+            return null;
+        }
+
+        return new Wait(new Reason(ReasonId.NewerHistoryKept, new Facts { MyTimeline = view.Timeline() }));
+    }
+
+    private static Decision? WaitWhileDiverged(NodeView view)
+    {
+        if (!view.LeaderIsAnother() || !view.HasLeftHistory())
+        {
+            return null;
+        }
+
+        var reasonId = Repair.IsAllowed(view) ? ReasonId.RewindNeeded : ReasonId.DivergedAndLeft;
+        return new Wait(new Reason(reasonId, new Facts { Node = view.LeaderName(), MyTimeline = view.Timeline() }));
+    }
+
+    private static Decision? WaitForSyncRelease(NodeView view) =>
+        WantedSlots.ToCopy(view).IsEmpty ? null : SyncRelease.WaitIfSynchronous(view);
+
+    private static Decision? CopyLogicalSlots(NodeView view)
+    {
+        var slots = WantedSlots.ToCopy(view);
+        if (slots.IsEmpty || view.LeaderUpstream() is not { } leader)
+        {
+            return null;
+        }
+
+        // The job stops the server because PostgreSQL reads slot files only at startup.
+        var slotNames = string.Join(", ", slots.Select(slot => slot.Name));
+        var reason = new Reason(ReasonId.LogicalSlotsMissing, new Facts { Text = slotNames });
+        return Begin.Repair(view, new JobSpec.CopySlots(leader, slots), reason);
+    }
+
+    private static Decision? FollowLeader(NodeView view)
+    {
+        if (!view.LeaderIsAnother())
+        {
+            return null;
+        }
+
+        var reasonId = view.Paused() || view.Upstream() is not null ? ReasonId.Following : ReasonId.FollowingNobody;
+        return new Wait(new Reason(reasonId, new Facts { Node = view.LeaderName() }));
+    }
 }

@@ -1,31 +1,48 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Operations;
 using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>This node leads a standby cluster: its server follows the remote primary, and is never promoted.</summary>
-/// <remarks>docs/adr/0024 tells what else is different in such a cluster.</remarks>
+/// <summary>
+/// Rules for the leader of a standby cluster. Its server follows the remote primary and is never promoted.
+/// </summary>
+/// <remarks>See docs/adr/0024-standby-clusters.md.</remarks>
 internal static class StandbyLeader
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        Rule.Automatic("C10", v =>
-            v.HasLease() && WhyNotLead.Barred(v) is { } why ? new ReleaseLease(default, v.Settings.Ttl, why) : null
-        ),
-        Repair.CompareRunning,
-        .. Switchover.ChecksOfRequest,
-        // Nobody writes here, so there is nothing to stop and no last record to wait for: whoever takes the key gets the rest from the remote primary.
-        new("C40", v =>
-            Switchover.Asked(v) is { } request
-                ? new ReleaseLease(
-                    default,
-                    v.Settings.LoopWait,
-                    new(ReasonId.StandbyHandsOver, new() { Node = request.Candidate })
-                )
-                : null
-        ),
-        new("C90", v => new Wait(new(ReasonId.LeadsStandbyCluster, new() { Node = v.Self }))),
+        Rule.Automatic("C10", "Release the leader lock if this node is not eligible to lead.", ReleaseIfIneligible),
+        Repair.CompareTimelines,
+        .. SwitchoverRules.RequestChecks,
+        new("C40", "Release the leader lock for a requested switchover or failover.", ReleaseForSwitchover),
+        new("C90", "Continue as the standby leader.", ContinueAsStandbyLeader),
     ];
+
+    private static Decision? ReleaseIfIneligible(NodeView view)
+    {
+        if (!view.HasLease() || WhyNotLead.Barred(view) is not { } reason)
+        {
+            return null;
+        }
+
+        return new ReleaseLease(Lsn.Unknown, view.Settings.Ttl, reason);
+    }
+
+    private static Decision? ReleaseForSwitchover(NodeView view)
+    {
+        if (SwitchoverRules.GetDueRequest(view) is not { } request)
+        {
+            return null;
+        }
+
+        // A standby cluster accepts no writes, so there is no server to stop and no final LSN to wait for. The next
+        // leader receives the remaining WAL from the remote primary.
+        var reason = new Reason(ReasonId.StandbyHandsOver, new Facts { Node = request.Candidate });
+        return new ReleaseLease(Lsn.Unknown, view.Settings.LoopWait, reason);
+    }
+
+    private static Decision? ContinueAsStandbyLeader(NodeView view) =>
+        new Wait(new Reason(ReasonId.LeadsStandbyCluster, new Facts { Node = view.Self }));
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
@@ -7,49 +6,94 @@ using static HaAgent.Core.Node.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>A postmaster runs, but what it is cannot be asked: it is starting, or it hangs.</summary>
+/// <summary>
+/// Rules for a postmaster that runs but cannot be queried, because it is starting up or not responding.
+/// </summary>
 internal static class StartingServer
 {
-    public static readonly ImmutableArray<Rule> Rules =
+    public static readonly ImmutableArray<Rule> All =
     [
-        new("S01", v =>
-            v.Paused()
-                ? new Wait(
-                    v.StoreIsSilent()
-                        ? ReasonId.StoreSilent
-                        : new Reason(ReasonId.PauseReplica, new() { Node = v.LeaderName() })
-                )
-                : null
+        new("S01", "Take no action during a pause.", WaitIfPaused),
+        new(
+            "S05",
+            "Release the leader lock if PostgreSQL is still starting up as a standby.",
+            ReleaseIfStartingAsStandby
         ),
-        // What a standby lacks to come up may be with those who would follow it: nobody is to wait for it. The job that starts it has had its time.
-        // In a standby cluster it lacks nothing that another would have.
-        new("S05", v =>
-            v.HasKey() && v.HasLease() && v.IsStartingStandby() && (v.Settings.Standby is null || v.At >= Deadline(v))
-                ? new ReleaseLease(default, v.Settings.Ttl, ReasonId.LeaderStartsAsStandby)
-                : null
-        ),
-        // Only if somebody can take over.
-        new("S30", v =>
-            v.HasLease() && v.IsStartingUp() && v.State.Server.StartingSince is not null && v.At >= Deadline(v)
-                ? Candidates.Ask(v, Candidates.All(v), since: Deadline(v), Waiting(v, ReasonId.StartTimedOut))
-                    ?? (
-                        Candidates.Able(v, Candidates.All(v), default).IsEmpty
-                            ? new Wait(Waiting(v, ReasonId.StartTimedOutNobodyElse))
-                            : new Fence(v.At, Waiting(v, ReasonId.StartTimedOut))
-                    )
-                : null
-        ),
-        new("S50", v => v.HasLease() && v.IsStartingUp() ? new Wait(Waiting(v, ReasonId.StartingAsPrimary)) : null),
-        .. Repair.OfRunningReplica,
-        new("S60", v => v.IsStartingUp() ? new Wait(ReasonId.StartingAsReplica) : null),
-        new("S90", v => new Wait(
-            new(ReasonId.StateNotKnown, new() { Text = (v.Postgres.Sql as SqlReading.Unknown)?.Detail ?? "" })
-        )),
+        new("S30", "Fail over after primary_start_timeout if another member can take over.", FailOverAfterStartTimeout),
+        new("S50", "Wait for the leader's server to start.", WaitForPrimaryStartup),
+        .. Repair.ForRunningReplica,
+        new("S60", "Wait for the replica to start.", WaitForReplicaStartup),
+        new("S90", "Wait for PostgreSQL to respond.", WaitForResponse),
     ];
 
-    private static Instant Deadline(NodeView v) =>
-        (v.State.Server.StartingSince ?? v.At) + v.Settings.PrimaryStartTimeout;
+    private static Decision? WaitIfPaused(NodeView view)
+    {
+        if (!view.Paused())
+        {
+            return null;
+        }
 
-    private static Reason Waiting(NodeView v, ReasonId id) =>
-        new(id, new() { Span = Deadline(v) - v.At, At = Deadline(v) });
+        return view.StoreIsSilent()
+            ? new Wait(ReasonId.StoreSilent)
+            : new Wait(new Reason(ReasonId.PauseReplica, new Facts { Node = view.LeaderName() }));
+    }
+
+    private static Decision? ReleaseIfStartingAsStandby(NodeView view)
+    {
+        if (!view.HoldsLock() || !view.IsStartingStandby())
+        {
+            return null;
+        }
+
+        // A standby leader gets its WAL from the remote primary, so it is given the full start timeout.
+        if (view.Settings.Standby is not null && view.At < GetStartDeadline(view))
+        {
+            return null;
+        }
+
+        // The start job has already timed out. The standby may need WAL that only the other members have, so they must
+        // not wait for it.
+        return new ReleaseLease(Lsn.Unknown, view.Settings.Ttl, ReasonId.LeaderStartsAsStandby);
+    }
+
+    private static Decision? FailOverAfterStartTimeout(NodeView view)
+    {
+        var deadline = GetStartDeadline(view);
+        var hasTimedOut = view.State.Server.StartingSince is not null && view.At >= deadline;
+        if (!view.HasLease() || !view.IsStartingUp() || !hasTimedOut)
+        {
+            return null;
+        }
+
+        var candidates = Candidates.All(view);
+        if (
+            Candidates.Ask(view, candidates, since: deadline, WithStartDeadline(view, ReasonId.StartTimedOut)) is
+            { } poll
+        )
+        {
+            return poll;
+        }
+
+        return Candidates.Able(view, candidates, Lsn.Unknown).IsEmpty
+            ? new Wait(WithStartDeadline(view, ReasonId.StartTimedOutNobodyElse))
+            : new Fence(view.At, WithStartDeadline(view, ReasonId.StartTimedOut));
+    }
+
+    private static Decision? WaitForPrimaryStartup(NodeView view) =>
+        view.HasLease() && view.IsStartingUp() ? new Wait(WithStartDeadline(view, ReasonId.StartingAsPrimary)) : null;
+
+    private static Decision? WaitForReplicaStartup(NodeView view) =>
+        view.IsStartingUp() ? new Wait(ReasonId.StartingAsReplica) : null;
+
+    private static Decision? WaitForResponse(NodeView view)
+    {
+        var error = (view.Postgres.Sql as SqlReading.Unknown)?.Detail ?? "";
+        return new Wait(new Reason(ReasonId.StateNotKnown, new Facts { Text = error }));
+    }
+
+    private static Instant GetStartDeadline(NodeView view) =>
+        (view.State.Server.StartingSince ?? view.At) + view.Settings.PrimaryStartTimeout;
+
+    private static Reason WithStartDeadline(NodeView view, ReasonId reasonId) =>
+        new(reasonId, new Facts { Span = GetStartDeadline(view) - view.At, At = GetStartDeadline(view) });
 }

@@ -172,7 +172,9 @@ public class FaultBarrierTests
     public void Waits_WhenOtherRuleThrows()
     {
         Assert.Equal(ReasonId.RuleFailed, DecideWithBroken("Running primary", Given.Primary()).Decision.Reason.Id);
-        Assert.IsType<Decision.Wait>(DecideWithBroken("Gates", Given.Replica().NobodyLeads().Polled()).Decision);
+        Assert.IsType<Decision.Wait>(
+            DecideWithBroken("Preconditions", Given.Replica().NobodyLeads().Polled()).Decision
+        );
     }
 
     [Fact]
@@ -184,7 +186,7 @@ public class FaultBarrierTests
     private static Ruled DecideWithBroken(string name, NodeView view)
     {
         using var time = new VirtualTime();
-        ImmutableArray<Rule> broken = [new("Z10", _ => throw new OverflowException())];
+        ImmutableArray<Rule> broken = [new("Z10", "Throw an exception.", _ => throw new OverflowException())];
         var tables = Decider.Tables.Select(table => table.Name == name ? table with { Rules = broken } : table);
         return Decider.Decide(view, [.. tables], new FaultBarrier(time, NullLogger.Instance));
     }

@@ -27,8 +27,8 @@ public class A_cluster_that_has_become_a_standby
             .Replica()
             .NobodyLeads()
             .Store(c => c with { Status = c.Status with { Optime = new(ulong.MaxValue / 2) } });
-        Assert.Equal(ReasonId.LagTooLarge, WhyNotLead.Unasked(view)?.Id);
-        Assert.Null(WhyNotLead.Unasked(view.OfStandbyCluster()));
+        Assert.Equal(ReasonId.LagTooLarge, Eligibility.CheckAutomaticFailover(view)?.Id);
+        Assert.Null(Eligibility.CheckAutomaticFailover(view.OfStandbyCluster()));
     }
 
     [Fact]
@@ -91,15 +91,15 @@ public class A_cluster_that_has_become_a_standby
                     Given
                         .Replica()
                         .OfStandbyCluster()
-                        .With(v => v with { At = v.At + v.Settings.LoopWait })
+                        .With(view => view with { At = view.At + view.Settings.LoopWait })
                         .Running(inRecovery: true, Given.Here.Value + arrived)
-                        .With(v =>
-                            v with
+                        .With(view =>
+                            view with
                             {
                                 State = left,
-                                Postgres = v.Postgres with
+                                Postgres = view.Postgres with
                                 {
-                                    Sql = v.Sql()! with { AskedAt = v.At, ReplicationState = "streaming" },
+                                    Sql = view.Sql()! with { AskedAt = view.At, ReplicationState = "streaming" },
                                 },
                             }
                         )

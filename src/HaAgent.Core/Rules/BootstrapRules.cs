@@ -1,0 +1,120 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Node.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>Rules for the node that holds the initialize key, from initdb to the first leader key.</summary>
+internal static class BootstrapRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("B10", "Stop PostgreSQL immediately after a failed bootstrap.", StopAfterFailure),
+        new("B20", "Remove the data directory of a failed bootstrap.", RemoveDataAfterFailure),
+        new("B30", "After a failed bootstrap, delete the initialize key and exit.", GiveUpAfterFailure),
+        new(
+            "B40",
+            "Create the data directory with the bootstrap method, or from the remote primary in a standby cluster.",
+            CreateDataDirectory
+        ),
+        new("B60", "Wait until the DCS is available and the new server has finished starting.", WaitUntilReady),
+        new("B70", "Write the system identifier of the new cluster to the DCS.", WriteSystemId),
+        new("B80", "Write the initial dynamic configuration to the DCS.", WriteInitialConfig),
+        new("B90", "Create the first leader key as soon as the lease guard is running.", CreateLeaderKey),
+    ];
+
+    private static Decision? StopAfterFailure(NodeView view)
+    {
+        if (!HasFailed(view) || !view.Running())
+        {
+            return null;
+        }
+
+        // Another member may already lead, and every commit that this server acknowledges will be discarded.
+        var job = new JobSpec.Stop("stopping after a failed bootstrap", AtOnce: true);
+        return new StartJob(job, ReasonId.BootstrapFailed);
+    }
+
+    private static Decision? RemoveDataAfterFailure(NodeView view)
+    {
+        if (!HasFailed(view) || view.Postgres.Directory is DataDirectory.Empty)
+        {
+            return null;
+        }
+
+        return Begin.Repair(
+            view,
+            new JobSpec.Discard(DiscardReason.CreationFailed, Leader: null),
+            ReasonId.BootstrapFailed
+        );
+    }
+
+    private static Decision? GiveUpAfterFailure(NodeView view)
+    {
+        if (!HasFailed(view) || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        return cluster.Initialize == ""
+            ? new DeleteInitialize(ReasonId.BootstrapFailed)
+            : new Exit(1, StopFirst: false, ReasonId.BootstrapFailed);
+    }
+
+    private static Decision? CreateDataDirectory(NodeView view)
+    {
+        if (view.State.Operation is not Bootstrap { Step: BootstrapStep.Making })
+        {
+            return null;
+        }
+
+        if (view.Remote() is not { } remote)
+        {
+            return new StartJob(new JobSpec.Bootstrap(SyncView.NamesToBeginWith(view)), ReasonId.WonInitialize);
+        }
+
+        var job = new JobSpec.BaseBackup(remote.HasAddress ? remote : null, SourceLeads: true);
+        return new StartJob(job, new Reason(ReasonId.CloneFromRemote, new Facts { Node = remote.Name }));
+    }
+
+    private static Decision? WaitUntilReady(NodeView view)
+    {
+        if (view.StoreIsSilent())
+        {
+            return new Wait(ReasonId.StoreSilent);
+        }
+
+        var shouldBeInRecovery = view.Settings.Standby is not null;
+        var isReady = view.Sql()?.InRecovery == shouldBeInRecovery && view.Directory() is not null;
+        return isReady ? null : new Wait(ReasonId.BootstrapStillStarting);
+    }
+
+    private static Decision? WriteSystemId(NodeView view)
+    {
+        if (
+            view.Cluster is not { HasValidInitialize: false } cluster
+            || view.Directory() is not { SystemIdentifier: var systemId }
+        )
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.RecordBootstrap, new Facts { Text = systemId });
+        return new WriteInitialize(systemId, KeyExists: cluster.Initialize is not null, reason);
+    }
+
+    private static Decision? WriteInitialConfig(NodeView view) =>
+        view.Cluster is { Config: null } cluster
+            ? new WriteConfig(cluster.ConfigVersion, ReasonId.RecordBootstrap)
+            : null;
+
+    private static Decision? CreateLeaderKey(NodeView view)
+    {
+        // With the leader key this server becomes an ordinary primary, which must not run without a guard.
+        return view.Guard.MissingSince is not null ? new Wait(ReasonId.NoGuard) : new TakeLease(ReasonId.FirstLeader);
+    }
+
+    private static bool HasFailed(NodeView view) => view.State.Operation is Bootstrap { Step: BootstrapStep.Failed };
+}

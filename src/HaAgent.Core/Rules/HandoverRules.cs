@@ -1,0 +1,261 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Node.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Rules for the second half of a switchover, when the primary has shut down and this node still holds the leader lock.
+/// The lock is released once a candidate has all WAL up to the final LSN.
+/// </summary>
+internal static class HandoverRules
+{
+    /// <summary>How long candidates have to confirm the final LSN if <c>primary_stop_timeout</c> is not set.</summary>
+    private static readonly TimeSpan DefaultConfirmationTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>The archiver may run for hours, so the candidates are polled less often in that case.</summary>
+    private static readonly TimeSpan PollIntervalWhileArchiving = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// How long WAL senders may keep sending after the shutdown checkpoint. This is the default
+    /// <c>wal_sender_timeout</c>, after which PostgreSQL disconnects an unresponsive replica.
+    /// </summary>
+    private static readonly TimeSpan WalSenderTimeout = TimeSpan.FromSeconds(60);
+
+    private static readonly ImmutableArray<Rule> LockRelease =
+    [
+        new(
+            "H20",
+            "At agent shutdown, release the leader lock even if no candidate has confirmed the final LSN in time.",
+            ReleaseUnconfirmedAtShutdown
+        ),
+        new("H30", "Release the leader lock when a candidate has all WAL up to the final LSN.", ReleaseWhenConfirmed),
+    ];
+
+    private static readonly Rule Polling = new(
+        "H50",
+        "Poll the candidates until one of them has all WAL up to the final LSN.",
+        PollCandidates
+    );
+
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new(
+            "H10",
+            "After releasing the leader lock, wait for the remaining PostgreSQL processes to exit.",
+            WaitForServerExit
+        ),
+        .. LockRelease,
+        new(
+            "H38",
+            "Stop the remaining PostgreSQL processes if no candidate has confirmed the final LSN in time.",
+            StopAfterTimeout
+        ),
+        new("H40", "Start as primary again if the switchover cannot be completed.", ResumeAsPrimary),
+        Polling,
+    ];
+
+    /// <summary>
+    /// The rules that apply while a stop job waits for the archiver. They start no job, because one is already running.
+    /// </summary>
+    public static readonly ImmutableArray<Rule> WhileArchiving = [.. LockRelease, Polling];
+
+    /// <summary>
+    /// Returns whether the handover continues while a job waits for the last processes of the stopped server.
+    /// </summary>
+    public static bool IsWaitingForArchiver(NodeView view) =>
+        view.Job is { Spec: JobSpec.Stop { IsDown: true } }
+        && view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
+
+    private static Decision? WaitForServerExit(NodeView view)
+    {
+        if (view.State.Operation is not Switchover { Step: SwitchoverStep.Released } || !view.Running())
+        {
+            return null;
+        }
+
+        return new StartJob(
+            new JobSpec.Stop("waiting for PostgreSQL to end", IsDown: true),
+            ReasonId.HandOverAwaitExit
+        );
+    }
+
+    private static Decision? ReleaseUnconfirmedAtShutdown(NodeView view)
+    {
+        if (GetPendingHandover(view) is not { } handover || !IsAgentExiting(view, handover))
+        {
+            return null;
+        }
+
+        if (IsConfirmed(view, handover) || !HasTimedOut(view, handover) || MayStillSendWal(view, handover))
+        {
+            return null;
+        }
+
+        // This server will not be started again, so keeping the lock would only leave the cluster without a primary.
+        // The same is true while the archiver works through a backlog.
+        return Release(view, handover, ReasonId.HandOverForShutdown);
+    }
+
+    private static Decision? ReleaseWhenConfirmed(NodeView view)
+    {
+        if (GetPendingHandover(view) is not { } handover)
+        {
+            return null;
+        }
+
+        var mayRelease = IsConfirmed(view, handover) && !IsCanceledByPause(view, handover);
+        return mayRelease ? Release(view, handover, ReasonId.HandOverConfirmed) : null;
+    }
+
+    private static Decision? StopAfterTimeout(NodeView view)
+    {
+        if (GetPendingHandover(view) is not { } handover || !view.Running() || !HasTimedOut(view, handover))
+        {
+            return null;
+        }
+
+        // If the agent is exiting, the server will not be restarted, so its WAL senders may finish. Otherwise it is
+        // stopped immediately so that it can be started as primary again.
+        return IsAgentExiting(view, handover)
+            ? new StartJob(new JobSpec.Stop("shutdown", IsDown: true), ReasonId.HandOverAwaitExit)
+            : new StartJob(new JobSpec.Stop("switchover: demote", AtOnce: true), ReasonId.HandOverEndAtOnce);
+    }
+
+    private static Decision? ResumeAsPrimary(NodeView view)
+    {
+        if (view.State.Operation is not Switchover handover || !view.HasLease() || view.Running())
+        {
+            return null;
+        }
+
+        if (FindReasonToResume(view, handover) is not { } reasonId)
+        {
+            return null;
+        }
+
+        if (!view.Paused() && view.WhyUnguarded() is { } guardProblem)
+        {
+            return Release(view, handover, guardProblem);
+        }
+
+        var reason = new Reason(reasonId, new Facts { Node = handover.Candidate, Theirs = handover.FinalPosition });
+        return Begin.Primary(view, view.Settings.PgCtlTimeout, "starting primary after failure", reason);
+    }
+
+    private static Decision? PollCandidates(NodeView view)
+    {
+        if (GetPendingHandover(view) is not { } handover)
+        {
+            return null;
+        }
+
+        var candidates = GetCandidates(view, handover);
+        var facts = new Facts { Theirs = handover.FinalPosition };
+        if (
+            candidates.IsEmpty
+            || view.State.Peers.AskingSince is not null
+            || WasPolledRecently(view, handover, candidates)
+        )
+        {
+            return new Wait(new Reason(ReasonId.HandOverWaiting, facts), view.At + GetPollInterval(view));
+        }
+
+        return new AskPeers(candidates, PollTimeout, new Reason(ReasonId.HandOverAsk, facts));
+    }
+
+    /// <summary>
+    /// Returns the switchover if the primary has shut down and this node still has the lease; otherwise null.
+    /// </summary>
+    private static Switchover? GetPendingHandover(NodeView view) =>
+        view.HasLease() && view.State.Operation is Switchover { Step: SwitchoverStep.Confirming } handover
+            ? handover
+            : null;
+
+    /// <summary>
+    /// A shutdown can also be requested in the middle of a switchover. During a pause it does not count, because the
+    /// agent must then leave a running primary behind.
+    /// </summary>
+    private static bool IsAgentExiting(NodeView view, Switchover handover) =>
+        handover.ForShutdown || (view.State.ShutdownRequested && !view.Paused());
+
+    /// <summary>
+    /// Returns whether an eligible candidate has reported, after the shutdown, that it has all WAL up to the final LSN.
+    /// </summary>
+    private static bool IsConfirmed(NodeView view, Switchover handover) =>
+        handover.FinalPosition.IsKnown
+        && Candidates
+            .Able(view, GetCandidates(view, handover), handover.FinalPosition)
+            .Any(name => IsValidConfirmation(view, handover, name));
+
+    private static bool IsValidConfirmation(NodeView view, Switchover handover, NodeName candidate)
+    {
+        if (Candidates.Of(view, candidate) is not { Answer: PeerAnswer.Answered peer } reading)
+        {
+            return false;
+        }
+
+        // Two different timelines can have the same ID, and a standby that is not streaming may report the wrong one. A
+        // position beyond the end of the local WAL proves that the timeline is a different one.
+        var isOnLocalTimeline =
+            peer.Timeline == handover.Timeline && (!handover.End.IsKnown || peer.Position <= handover.End);
+        return reading.AskedAt >= handover.ShutDownAt && (handover.Streamed.Contains(candidate) || isOnLocalTimeline);
+    }
+
+    /// <summary>Returns whether the time for a confirmation is over, or no candidate is left to wait for.</summary>
+    private static bool HasTimedOut(NodeView view, Switchover handover)
+    {
+        var deadline = handover.ShutDownAt + (Begin.GetStopTimeout(view) ?? DefaultConfirmationTimeout);
+        return view.At >= deadline || (!view.StoreIsSilent() && GetCandidates(view, handover).IsEmpty);
+    }
+
+    private static bool MayStillSendWal(NodeView view, Switchover handover) =>
+        view.Running() && !handover.Streamed.IsEmpty && view.At < handover.ShutDownAt + WalSenderTimeout;
+
+    /// <summary>
+    /// During a pause only a named candidate takes the lock. Without one, a release would leave the cluster without a
+    /// primary.
+    /// </summary>
+    private static bool IsCanceledByPause(NodeView view, Switchover handover) =>
+        view.Paused() && !handover.ForShutdown && handover.Candidate.IsNobody;
+
+    /// <summary>Returns why the server must start as primary again, or null if the handover continues.</summary>
+    private static ReasonId? FindReasonToResume(NodeView view, Switchover handover) =>
+        handover.Step switch
+        {
+            // Without a final LSN, no candidate can prove that it has the last acknowledged commit.
+            SwitchoverStep.Broken when !view.State.ShutdownRequested => ReasonId.HandOverBroken,
+            SwitchoverStep.Confirming when IsCanceledByPause(view, handover) => ReasonId.HandOverCalledOff,
+            SwitchoverStep.Confirming when !IsAgentExiting(view, handover) && HasTimedOut(view, handover) =>
+                ReasonId.HandOverNobody,
+            _ => null,
+        };
+
+    private static TimeSpan GetPollInterval(NodeView view) =>
+        view.Job is null ? PollInterval : PollIntervalWhileArchiving;
+
+    private static bool WasPolledRecently(NodeView view, Switchover handover, ImmutableArray<PeerAddress> candidates) =>
+        candidates.Any(peer =>
+            Candidates.Of(view, peer.Name) is { } reading
+            && reading.AskedAt >= handover.ShutDownAt
+            && view.At < reading.AskedAt + GetPollInterval(view)
+        );
+
+    private static ImmutableArray<PeerAddress> GetCandidates(NodeView view, Switchover handover) =>
+        handover.IsFailover
+            ? Candidates.For(view, handover.Candidate)
+            : Candidates.Successors(view, handover.Candidate);
+
+    private static ReleaseLease Release(NodeView view, Switchover handover, Reason reason)
+    {
+        var facts = reason.Facts with { Node = handover.Candidate, Theirs = handover.FinalPosition };
+        return new ReleaseLease(handover.FinalPosition, view.Settings.LoopWait, new Reason(reason.Id, facts));
+    }
+}

@@ -1,0 +1,77 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Node.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Rules for <c>haagentctl reinit</c>: stop the server, remove the data directory, and create a new replica.
+/// </summary>
+/// <remarks>
+/// Nothing is changed unless another member is the running primary. The job also verifies that with the primary itself
+/// before it removes data (invariant S5 of docs/invariants.md).
+/// </remarks>
+internal static class ReinitializationRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("O45", "Wait to be removed from the synchronous standbys before reinitializing.", WaitForSyncRelease),
+        new("O50", "Stop the replica if another member is the running primary.", StopReplica),
+        new("O60", "Remove the data directory if another member is the running primary.", RemoveDataDirectory),
+        new("O65", "Keep the data directory until the leader is running as primary.", WaitForPrimary),
+        new("O70", "Create the new replica.", CreateReplica),
+    ];
+
+    private static Decision? WaitForSyncRelease(NodeView view) => SyncRelease.WaitIfSynchronous(view);
+
+    private static Decision? StopReplica(NodeView view)
+    {
+        var isRunningStandby = view.Running() && !view.MayBeWritable();
+        if (!CanProceed(view) || !isRunningStandby || view.RunningPrimary() is null)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.ReinitBegins, new Facts { Node = view.LeaderName() });
+        return new StartJob(new JobSpec.Stop(JobSpec.Reinitialize, AtOnce: true), reason);
+    }
+
+    private static Decision? RemoveDataDirectory(NodeView view)
+    {
+        if (!CanProceed(view) || !HasDataToRemove(view) || view.RunningPrimary() is not { } primary)
+        {
+            return null;
+        }
+
+        var job = new JobSpec.Discard(DiscardReason.Requested, primary, view.Cluster?.Initialize ?? "");
+        return Begin.Repair(view, job, new Reason(ReasonId.ReinitDiscards, new Facts { Node = primary.Name }));
+    }
+
+    private static Decision? WaitForPrimary(NodeView view)
+    {
+        if (!CanProceed(view) || !HasDataToRemove(view))
+        {
+            return null;
+        }
+
+        return new Wait(new Reason(ReasonId.ReinitAwaitsLeader, new Facts { Node = view.LeaderName() }));
+    }
+
+    private static Decision? CreateReplica(NodeView view)
+    {
+        var isRemoved = view.Postgres.Directory is DataDirectory.Empty && !view.Running();
+        if (!CanProceed(view) || !isRemoved || view.State.Operation is not Reinitialization reinitialization)
+        {
+            return null;
+        }
+
+        return NewCopy.Make(view, reinitialization.FromLeader, isRequested: true);
+    }
+
+    private static bool CanProceed(NodeView view) => view.LeaderIsAnother() && !view.Guard.Fired;
+
+    private static bool HasDataToRemove(NodeView view) =>
+        !view.Running() && view.Postgres.Directory is DataDirectory.Initialized or DataDirectory.Foreign;
+}

@@ -1,0 +1,272 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using static HaAgent.Core.Node.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Rules for a leader that finds a switchover or failover request in the DCS. They validate the request and stop the
+/// primary; <see cref="HandoverRules"/> take over from there.
+/// </summary>
+internal static class SwitchoverRules
+{
+    /// <summary>
+    /// How long replicas may take to reconnect after a start: twice the default <c>wal_retrieve_retry_interval</c>.
+    /// </summary>
+    private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan StreamingPollInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The checks that apply to both a primary and a standby leader.</summary>
+    public static readonly ImmutableArray<Rule> RequestChecks =
+    [
+        new(
+            "P37",
+            "Clear a switchover or failover request that is invalid, overdue, or has already been tried.",
+            ClearInvalidRequest
+        ),
+        Rule.Automatic("P38", "Start a scheduled switchover when it is due.", StartScheduledSwitchover),
+        new("P40", "Wait until a scheduled switchover is due.", WaitForSchedule),
+        new("P65", "Poll the candidates of a switchover or failover request.", PollCandidates),
+        new("P70", "Clear the request if no candidate can take over.", ClearIfNoCandidate),
+    ];
+
+    public static readonly ImmutableArray<Rule> ForPrimary =
+    [
+        .. RequestChecks,
+        new(
+            "P71",
+            "Clear a switchover request that would lose permanent logical slots, unless it allows the loss.",
+            ClearIfSlotsWouldBeLost
+        ),
+        new(
+            "P72",
+            "Choose the switchover candidate if some members lack copies of the permanent logical slots.",
+            ChooseCandidateWithSlots
+        ),
+        new(
+            "P74",
+            "Shortly after a start, wait for a candidate to resume streaming before the switchover.",
+            WaitForStreamingCandidate
+        ),
+        new("P80", "Shut down the primary for the switchover or failover.", StopPrimary),
+    ];
+
+    /// <summary>
+    /// Returns the request that this node must act on now, or null if there is none or this node has no lease.
+    /// </summary>
+    public static FailoverRequest? GetDueRequest(NodeView view) => view.HasLease() ? view.Request() : null;
+
+    /// <summary>Returns the decision to clear the <c>/failover</c> key, or null while the DCS is unavailable.</summary>
+    public static Decision? ClearRequest(NodeView view, ReasonId reasonId)
+    {
+        if (view.Cluster is not { Failover: var request })
+        {
+            return null;
+        }
+
+        var reason = new Reason(reasonId, new Facts { Node = request.Leader, Text = request.Action });
+        return new ClearFailover(request.Version, reason);
+    }
+
+    private static Decision? ClearInvalidRequest(NodeView view) =>
+        FindRequestProblem(view) is { } reasonId ? ClearRequest(view, reasonId) : null;
+
+    private static Decision? StartScheduledSwitchover(NodeView view)
+    {
+        if (GetScheduledTime(view) is not { } scheduledAt || view.Utc < scheduledAt)
+        {
+            return null;
+        }
+
+        return new BeginScheduledSwitchover(
+            new Reason(ReasonId.RequestScheduleDue, new Facts { Text = IsoTime.Text(scheduledAt) })
+        );
+    }
+
+    private static Decision? WaitForSchedule(NodeView view)
+    {
+        if (GetScheduledTime(view) is not { } scheduledAt)
+        {
+            return null;
+        }
+
+        // Scheduled actions do not start during a pause, so there is no need to wake up for this one.
+        var reason = new Reason(ReasonId.RequestAwaitsSchedule, new Facts { Text = IsoTime.Text(scheduledAt) });
+        return new Wait(reason, view.Paused() ? null : view.InstantOf(scheduledAt));
+    }
+
+    private static Decision? PollCandidates(NodeView view)
+    {
+        if (GetDueRequest(view) is not { } request)
+        {
+            return null;
+        }
+
+        return Candidates.Ask(view, GetCandidates(view, request), since: default, ReasonId.SwitchoverCheckPeers);
+    }
+
+    private static Decision? ClearIfNoCandidate(NodeView view)
+    {
+        if (GetDueRequest(view) is not { } request || GetHealthyCandidates(view, request).Length > 0)
+        {
+            return null;
+        }
+
+        return ClearRequest(view, ReasonId.RequestNoCandidate);
+    }
+
+    private static Decision? ClearIfSlotsWouldBeLost(NodeView view)
+    {
+        // A manual failover is exempt: it goes to the member that the operator has named.
+        if (GetDueRequest(view) is not { IsSwitchover: true, AllowSlotLoss: false } request)
+        {
+            return null;
+        }
+
+        // The consumer of a lost logical slot would miss the changes that it has not read yet.
+        return SlotCopies.Required(view).WhyRefused(GetHealthyCandidates(view, request)) is { } message
+            ? new ClearFailover(request.Version, new Reason(ReasonId.RequestLosesSlots, new Facts { Text = message }))
+            : null;
+    }
+
+    private static Decision? ChooseCandidateWithSlots(NodeView view)
+    {
+        if (GetDueRequest(view) is not { IsSwitchover: true, Candidate.IsNobody: true } request)
+        {
+            return null;
+        }
+
+        var required = SlotCopies.Required(view);
+        var best = GetHealthyCandidates(view, request)
+            .OrderBy(required.Rank)
+            .ThenByDescending(name => GetResponse(view, name).Tags.FailoverPriority)
+            .ThenByDescending(name => GetResponse(view, name).Position)
+            .FirstOrDefault();
+        if (
+            best.IsNobody || !GetCandidates(view, request).Any(other => required.Rank(other.Name) > required.Rank(best))
+        )
+        {
+            return null;
+        }
+
+        // A member without the slots could win an open election. All members, including those that run Patroni, respect
+        // a named candidate.
+        return new NameCandidate(best, new Reason(ReasonId.RequestCandidateChosen, new Facts { Node = best }));
+    }
+
+    private static Decision? WaitForStreamingCandidate(NodeView view)
+    {
+        // Stopping before any candidate streams would leave the most recent commits on this node only.
+        if (
+            GetDueRequest(view) is not { } request
+            || view.Sql() is not { } sql
+            || !AreCandidatesReconnecting(view, sql, request)
+        )
+        {
+            return null;
+        }
+
+        // Polling the peers also probes the local server again, which refreshes the list of WAL senders.
+        var nextPollAt = sql.AskedAt + StreamingPollInterval;
+        return view.At >= nextPollAt
+            ? new AskPeers(GetCandidates(view, request), Candidates.Timeout, ReasonId.SwitchoverAwaitsStreams)
+            : new Wait(ReasonId.SwitchoverAwaitsStreams, nextPollAt);
+    }
+
+    private static Decision? StopPrimary(NodeView view)
+    {
+        if (GetDueRequest(view) is not { } request)
+        {
+            return null;
+        }
+
+        var job = new JobSpec.StopForHandOver(
+            request.Candidate,
+            ForShutdown: false,
+            Manual: !request.IsSwitchover,
+            request.Version,
+            Begin.GetStopTimeout(view)
+        );
+        return new StartJob(job, new Reason(ReasonId.HandingOver, new Facts { Node = request.Candidate }))
+        {
+            Begins = new Switchover(request.Candidate, ForShutdown: false) { IsFailover = !request.IsSwitchover },
+        };
+    }
+
+    private static DateTimeOffset? GetScheduledTime(NodeView view) =>
+        view.HasLease() && view.Cluster is { Failover: { IsPresent: true } request } ? request.ScheduledAt : null;
+
+    /// <summary>Returns why the request must be cleared, or null if there is no request or it is valid.</summary>
+    private static ReasonId? FindRequestProblem(NodeView view)
+    {
+        if (GetScheduledTime(view) is { } scheduledAt)
+        {
+            return !view.Paused() && view.Utc > scheduledAt + view.ScheduleSlack() ? ReasonId.RequestStale : null;
+        }
+
+        if (GetDueRequest(view) is not { } request)
+        {
+            return null;
+        }
+
+        // No election takes place during a pause, so the operator must name the candidate.
+        var isForThisLeader = request.Leader.IsNobody || request.Leader == view.Self;
+        if (view.Paused() && request.Candidate.IsNobody && isForThisLeader)
+        {
+            return ReasonId.RequestNeedsCandidateInPause;
+        }
+
+        if (request.IsSwitchover && request.Leader != view.Self)
+        {
+            return ReasonId.RequestNamesOtherLeader;
+        }
+
+        if (request.Candidate == view.Self)
+        {
+            return ReasonId.RequestNamesSelf;
+        }
+
+        return request.Version == view.State.RequestTried ? ReasonId.SwitchoverTriedAlready : null;
+    }
+
+    private static ImmutableArray<PeerAddress> GetCandidates(NodeView view, FailoverRequest request) =>
+        request.IsSwitchover ? Candidates.Successors(view, request.Candidate) : Candidates.For(view, request.Candidate);
+
+    private static NodeName[] GetHealthyCandidates(NodeView view, FailoverRequest request) =>
+        [
+            .. Candidates
+                .Able(view, GetCandidates(view, request), Lsn.Unknown)
+                .Where(name => IsOnLocalTimeline(view, name)),
+        ];
+
+    private static PeerAnswer.Answered GetResponse(NodeView view, NodeName healthyCandidate) =>
+        (PeerAnswer.Answered)Candidates.Of(view, healthyCandidate)!.Answer; // A healthy candidate has responded.
+
+    /// <summary>
+    /// LSNs are comparable only on one timeline, so the candidate must stream from this server or report its timeline.
+    /// </summary>
+    private static bool IsOnLocalTimeline(NodeView view, NodeName candidate)
+    {
+        if (view.Sql() is not { } sql || IsStreaming(sql, candidate))
+        {
+            return true;
+        }
+
+        return Candidates.Of(view, candidate)?.Answer is PeerAnswer.Answered peer && peer.Timeline == sql.Timeline;
+    }
+
+    private static bool AreCandidatesReconnecting(NodeView view, SqlReading.Answered sql, FailoverRequest request) =>
+        view.Postgres.Process is ServerProcess.Running { Since: var startedAt }
+        && view.At < startedAt + ReconnectTimeout
+        && !GetCandidates(view, request).Any(candidate => IsStreaming(sql, candidate.Name));
+
+    private static bool IsStreaming(SqlReading.Answered sql, NodeName candidate) =>
+        sql.WalSenders.Any(sender => sender.State == "streaming" && sender.ApplicationName == candidate.Value);
+}
