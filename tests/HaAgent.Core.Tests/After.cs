@@ -9,7 +9,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests;
 
-/// <summary>What a node knows after something happened: the events, in the words of tests.</summary>
+/// <summary>Shortcuts that apply one event and return the resulting <see cref="NodeState"/>.</summary>
 internal static class After
 {
     public static NodeState Readings(NodeView seen) => seen.State.After(new Observed(seen));
@@ -38,7 +38,7 @@ internal static class After
     public static NodeState Restart(NodeView seen, long requestId, TimeSpan? timeout) =>
         seen.State.After(new OperationBegan(Operations.Restart.Of(seen, requestId, timeout)));
 
-    /// <summary>Whose request it was, and how it ended.</summary>
+    /// <summary>Returns the request id and the outcome of the last finished restart.</summary>
     public static (long RequestId, RestartOutcome? Outcome) LastRestart(this NodeState state) =>
         state.EndedOperation is Restart restart ? (restart.RequestId, restart.Outcome) : default;
 }

@@ -5,19 +5,55 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 using HaAgent.Core.Tests.Decisions.Examples;
 
 namespace HaAgent.Core.Tests;
 
-/// <summary>A view drawn by chance: an example of a rule or another situation, and then each fact on its own, so that odd combinations come up too.</summary>
+/// <summary>
+/// Generates random views for the invariant tests. Each starts from a rule example or a prepared situation, and then
+/// has individual values changed, so that unusual combinations also occur.
+/// </summary>
 internal static class AnyView
 {
     private static readonly Lazy<NodeView[]> Made = new(() =>
         [.. Enumerable.Range(0, 20_000).Select(seed => From(new Random(seed)))]
     );
 
-    /// <summary>Made once for all tests, for no test can change a view. The place of each is its seed.</summary>
+    /// <summary>The views that all tests share. The index of each view is its seed.</summary>
     public static IReadOnlyList<NodeView> Many => Made.Value;
+
+    /// <summary>Situations that need several values at once, and would rarely arise from independent changes.</summary>
+    private static readonly Func<string, Random, Given>[] Situations =
+    [
+        (self, _) => Given.Primary(self),
+        (self, _) => Given.Replica(self),
+        (self, _) => Given.Stopped(self),
+        (self, _) => Given.EmptyDirectory(self),
+        (self, random) => Given.Replica(self).WithLease(Some(random, 10)).LeadBy(self).WithReservedTimeline(),
+        (self, _) => Given.Replica(self).Loss().SaysNothing("a").Says("b", 0x5000000).Says("c", 0x5000000),
+        (_, _) => Given.Replica("b").Loss().SaysNothing("a").SaysNothing("c", PeerSilence.TlsFailed),
+        SynchronousElection,
+        Crashed,
+        StartingPrimary,
+        (_, random) => LeftBehind(random),
+        AboutToPromote,
+        (_, random) => HandingOver(random),
+        (_, _) => BehindReleasedLeader(),
+        NewCluster,
+        (self, random) => Diverging(Given.Replica(self).StartingUp(), random),
+        (_, random) => Diverging(Given.Replica("b"), random),
+        (_, _) =>
+            Given
+                .Primary("a")
+                .Requested("a", "b")
+                .Says("b", 0x5000000)
+                .State(s => s.With(new() { RequestTried = default })),
+        (_, random) =>
+            Given
+                .Primary("a")
+                .Store(c => c with { Failover = new(new("a"), new("b"), Given.Today + Some(random, 30), new(99)) }),
+    ];
 
     public static NodeView From(Random random)
     {
@@ -25,153 +61,26 @@ internal static class AnyView
         var given =
             random.Next(2) == 0
                 ? Given.Of(Pick(random, Every_rule.Examples).View)
-                : Pick<Func<Given>>(
-                    random,
-                    () => Given.Primary(self),
-                    () => Given.Replica(self),
-                    () => Given.Stopped(self),
-                    () => Given.EmptyDirectory(self),
-                    // Situations of several facts at once, which hardly come about by chance.
-                    () => Given.Replica(self).WithLease(Some(random, 10)).LeadBy(self).WithReservedTimeline(),
-                    () => Given.Replica(self).Loss().SaysNothing("a").Says("b", 0x5000000).Says("c", 0x5000000),
-                    () => Given.Replica("b").Loss().SaysNothing("a").SaysNothing("c", PeerSilence.TlsFailed),
-                    () =>
-                        Given
-                            .Replica(self)
-                            .Synchronous(random.Next(2), "b", "c")
-                            .Loss()
-                            .SaysNothing("a")
-                            .Says("b", 0x5000000)
-                            .SaysNothing("c"),
-                    () => Crashed(self, random),
-                    () =>
-                        Given
-                            .Primary(self)
-                            .StartingUp()
-                            .State(s =>
-                                s.With(new() { StartingSince = Given.Now - TimeSpan.FromSeconds(random.Next(600)) })
-                            ),
-                    () => LeftBehind(random),
-                    () => AboutToPromote(self, random),
-                    () => HandingOver(random),
-                    () =>
-                        Given
-                            .Replica("c")
-                            .Running(inRecovery: true, 0x4FFFFFF)
-                            .Loss(byExpiry: false)
-                            .Says("b", 0x4FFFFFE)
-                            .SaysNothing("a"),
-                    () =>
-                        Given
-                            .EmptyDirectory(self)
-                            .NobodyLeads()
-                            .Store(c =>
-                                c with
-                                {
-                                    Initialize = null,
-                                    Members = [.. c.Members.Where(_ => random.Next(3) == 0)],
-                                }
-                            ),
-                    () => Diverging(Given.Replica(self).StartingUp(), random),
-                    () => Diverging(Given.Replica("b"), random),
-                    () =>
-                        Given
-                            .Primary("a")
-                            .Requested("a", "b")
-                            .Says("b", 0x5000000)
-                            .State(s => s.With(new() { RequestTried = default })),
-                    () =>
-                        Given
-                            .Primary("a")
-                            .Store(c =>
-                                c with
-                                {
-                                    Failover = new(new("a"), new("b"), Given.Today + Some(random, 30), new(99)),
-                                }
-                            )
-                )();
+                : Pick(random, Situations)(self, random);
+
+        // The changes below need a DCS snapshot.
         if (random.Next(6) == 0 || given.Build().Cluster is null)
         {
-            return given; // of a silent store nothing can be changed
+            return given;
         }
 
-        Maybe(random, 3, () => given.LeadBy(Pick(random, "a", "b", "c", "x")));
-        Maybe(random, 3, () => given.NobodyLeads());
-        Maybe(random, 12, () => given.OfStandbyCluster());
-        Maybe(random, 4, () => given.Loss(Pick<bool?>(random, true, false, null), random.Next(2) == 0));
-        Maybe(random, 3, () => given.WithAuthority(AnyAuthority(random)));
-        Maybe(random, 3, () => given.State(s => s.With(new() { RenewAt = Given.Now + Some(random, 20) })));
-        Maybe(random, 6, () => given.Paused());
-        Maybe(random, 4, () => given.Requested(Pick(random, "", "a", "b"), Pick(random, "", "a", "b", "c")));
+        ChangeLeadership(given, random);
+
+        // With all of the remaining changes, hardly any view would lead to a promotion.
         if (random.Next(3) == 0)
         {
-            return given; // with all that follows, hardly a node would ever come to be promoted
+            return given;
         }
 
-        Maybe(random, 3, () =>
-            given.State(s => s.With(new() { Rewind = Pick(random, Enum.GetValues<RewindState>()) }))
-        );
-        Maybe(random, 3, () => given.Settings(s => s with { UsePgRewind = true }));
-        Maybe(random, 5, () => given.Settings(s => s with { RemoveDataDirectoryOnDivergedTimelines = true }));
-        Maybe(random, 6, () => given.Settings(s => s with { PrimaryStartTimeout = TimeSpan.Zero }));
-        Maybe(random, 8, () => given.Tags(t => t with { NoFailover = true }));
-        Maybe(random, 8, () => given.State(s => s.With(new() { ShutdownRequested = true })));
-        Maybe(random, 8, () =>
-            given.State(s =>
-                s.With(new() { Operation = new Bootstrap().At(Pick(random, Enum.GetValues<BootstrapStep>())) })
-            )
-        );
-        Maybe(random, 8, () =>
-            given.State(s =>
-                s.With(
-                    new()
-                    {
-                        Operation = Given.Down(
-                            new(Pick(random, "", "b")),
-                            new(0x5000001),
-                            new(1),
-                            Given.Now - Some(random, 8),
-                            random.Next(2) == 0,
-                            random.Next(2) == 0,
-                            []
-                        ),
-                    }
-                )
-            )
-        );
-        Maybe(random, 8, () =>
-            given.State(s =>
-                s.With(new() { Operation = new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken) })
-            )
-        );
-        Maybe(random, 8, () =>
-            given.State(s => s.With(new() { LocalRole = Pick(random, Enum.GetValues<LocalRole>()) }))
-        );
-        Maybe(random, 8, () => given.State(s => s.With(new() { Fencing = true })));
-        Maybe(random, 10, () => given.State(s => s.With(new() { AskingSince = Given.Now - Some(random, 4) })));
-        Maybe(random, 6, () => StartedJustNow(given, random));
-        Maybe(random, 6, () => given.NotAnswering());
-        Maybe(random, 6, () => given.StartingUp());
-        Maybe(random, 10, () => given.Store(c => c with { Initialize = Pick(random, null, "", "1234567890123") }));
-        Maybe(random, 8, () => given.Asked(new OperatorRequest.Switchover(new("a"), new(Pick(random, "", "b", "z")))));
-        Maybe(random, 6, () => given.Asked(AnyRequest(random)));
-        Maybe(random, 6, () =>
-            given.Job(AnyJob(random), Pick<PermitKind?>(random, null, PermitKind.RewindDataDirectory))
-        );
-        foreach (var peer in (string[])["a", "b", "c"])
-        {
-            var priority = random.Next(1, 4);
-            Maybe(random, 2, () =>
-                given.Says(peer, (ulong)(0x5000000 + random.Next(-2, 3)), random.Next(4) > 0, tags =>
-                    tags with
-                    {
-                        FailoverPriority = priority,
-                    }
-                )
-            );
-            Maybe(random, 4, () => given.SaysNothing(peer, Pick(random, Enum.GetValues<PeerSilence>())));
-        }
-
+        ChangeSettings(given, random);
+        ChangeOperation(given, random);
+        ChangeActivity(given, random);
+        ChangePeers(given, random);
         Maybe(random, 10, () => given.Guard(g => g with { Fired = true, NothingRuns = random.Next(2) == 0 }));
         Maybe(random, 10, () => given.Guard(g => g with { MissingSince = Given.Now - Some(random, 40) }));
         ChangeTheDirectory(given, random);
@@ -186,7 +95,111 @@ internal static class AnyView
         return random.Next(100) == 0 ? Lingering(random) : given;
     }
 
-    /// <summary>A leader's server is down, and this may or may not be the moment to yield.</summary>
+    private static void ChangeLeadership(Given given, Random random)
+    {
+        Maybe(random, 3, () => given.LeadBy(Pick(random, "a", "b", "c", "x")));
+        Maybe(random, 3, () => given.NobodyLeads());
+        Maybe(random, 12, () => given.OfStandbyCluster());
+        Maybe(random, 4, () => given.Loss(Pick<bool?>(random, true, false, null), random.Next(2) == 0));
+        Maybe(random, 3, () => given.WithAuthority(AnyAuthority(random)));
+        Maybe(random, 3, () => given.State(s => s.With(new() { RenewAt = Given.Now + Some(random, 20) })));
+        Maybe(random, 6, () => given.Paused());
+        Maybe(random, 4, () => given.Requested(Pick(random, "", "a", "b"), Pick(random, "", "a", "b", "c")));
+    }
+
+    private static void ChangeSettings(Given given, Random random)
+    {
+        Maybe(random, 3, () =>
+            given.State(s => s.With(new() { Rewind = Pick(random, Enum.GetValues<RewindState>()) }))
+        );
+        Maybe(random, 3, () => given.Settings(s => s with { UsePgRewind = true }));
+        Maybe(random, 5, () => given.Settings(s => s with { RemoveDataDirectoryOnDivergedTimelines = true }));
+        Maybe(random, 6, () => given.Settings(s => s with { PrimaryStartTimeout = TimeSpan.Zero }));
+        Maybe(random, 8, () => given.Tags(t => t with { NoFailover = true }));
+    }
+
+    private static void ChangeOperation(Given given, Random random)
+    {
+        Maybe(random, 8, () => given.State(s => s.With(new() { ShutdownRequested = true })));
+        Maybe(random, 8, () => SetOperation(new Bootstrap().At(Pick(random, Enum.GetValues<BootstrapStep>()))));
+        Maybe(random, 8, () => SetOperation(RandomHandover(random)));
+        Maybe(random, 8, () => SetOperation(new Switchover(default, ForShutdown: false).At(SwitchoverStep.Broken)));
+
+        void SetOperation(Operation operation) => given.State(s => s.With(new() { Operation = operation }));
+    }
+
+    private static Switchover RandomHandover(Random random) =>
+        Given.Down(
+            new(Pick(random, "", "b")),
+            new(0x5000001),
+            new(1),
+            Given.Now - Some(random, 8),
+            released: random.Next(2) == 0,
+            forShutdown: random.Next(2) == 0,
+            []
+        );
+
+    private static void ChangeActivity(Given given, Random random)
+    {
+        Maybe(random, 8, () =>
+            given.State(s => s.With(new() { LocalRole = Pick(random, Enum.GetValues<LocalRole>()) }))
+        );
+        Maybe(random, 8, () => given.State(s => s.With(new() { Fencing = true })));
+        Maybe(random, 10, () => given.State(s => s.With(new() { AskingSince = Given.Now - Some(random, 4) })));
+        Maybe(random, 6, () => StartedJustNow(given, random));
+        Maybe(random, 6, () => given.NotAnswering());
+        Maybe(random, 6, () => given.StartingUp());
+        Maybe(random, 10, () => given.Store(c => c with { Initialize = Pick(random, null, "", "1234567890123") }));
+        Maybe(random, 8, () => given.Asked(new OperatorRequest.Switchover(new("a"), new(Pick(random, "", "b", "z")))));
+        Maybe(random, 6, () => given.Asked(AnyRequest(random)));
+        Maybe(random, 6, () =>
+            given.Job(AnyJob(random), Pick<PermitKind?>(random, null, PermitKind.RewindDataDirectory))
+        );
+    }
+
+    private static void ChangePeers(Given given, Random random)
+    {
+        foreach (var peer in (string[])["a", "b", "c"])
+        {
+            var priority = random.Next(1, 4);
+            Tags WithPriority(Tags tags) => tags with { FailoverPriority = priority };
+            Maybe(random, 2, () =>
+                given.Says(peer, (ulong)(0x5000000 + random.Next(-2, 3)), random.Next(4) > 0, WithPriority)
+            );
+            Maybe(random, 4, () => given.SaysNothing(peer, Pick(random, Enum.GetValues<PeerSilence>())));
+        }
+    }
+
+    private static Given SynchronousElection(string self, Random random) =>
+        Given
+            .Replica(self)
+            .Synchronous(random.Next(2), "b", "c")
+            .Loss()
+            .SaysNothing("a")
+            .Says("b", 0x5000000)
+            .SaysNothing("c");
+
+    private static Given StartingPrimary(string self, Random random) =>
+        Given
+            .Primary(self)
+            .StartingUp()
+            .State(s => s.With(new() { StartingSince = Given.Now - TimeSpan.FromSeconds(random.Next(600)) }));
+
+    private static Given BehindReleasedLeader() =>
+        Given
+            .Replica("c")
+            .Running(inRecovery: true, 0x4FFFFFF)
+            .Loss(byExpiry: false)
+            .Says("b", 0x4FFFFFE)
+            .SaysNothing("a");
+
+    private static Given NewCluster(string self, Random random) =>
+        Given
+            .EmptyDirectory(self)
+            .NobodyLeads()
+            .Store(c => c with { Initialize = null, Members = [.. c.Members.Where(_ => random.Next(3) == 0)] });
+
+    /// <summary>A leader whose primary has crashed, with or without the conditions for a failover.</summary>
     private static Given Crashed(string self, Random random)
     {
         var given = Given
@@ -200,7 +213,7 @@ internal static class AnyView
         return given;
     }
 
-    /// <summary>The winner of a race, or an operator's candidate, before its promotion.</summary>
+    /// <summary>A replica that holds the lock and has not been promoted yet.</summary>
     private static Given AboutToPromote(string self, Random random)
     {
         var given = Given
@@ -223,7 +236,7 @@ internal static class AnyView
         return given;
     }
 
-    /// <summary>An old primary, down somehow, and a new one that went on in a timeline of its own.</summary>
+    /// <summary>A stopped former primary whose successor is on a newer timeline.</summary>
     private static Given LeftBehind(Random random)
     {
         var given = Given
@@ -260,7 +273,9 @@ internal static class AnyView
             .Settings(s => s with { UsePgRewind = true })
             .State(s => s.With(new() { Rewind = Pick(random, Enum.GetValues<RewindState>()) }));
 
-    /// <summary>An old primary that is down, and its postmaster may linger. Its agent may be about to end.</summary>
+    /// <summary>
+    /// A primary that has shut down for a handover. Its postmaster may still exist, and its agent may be exiting.
+    /// </summary>
     private static Given HandingOver(Random random)
     {
         var given = (random.Next(3) == 0 ? Given.Primary("a") : Given.Stopped("a"))
@@ -288,7 +303,7 @@ internal static class AnyView
         return given;
     }
 
-    /// <summary>The agent is ending, its server is down, and an archiver still works: a candidate may confirm at any time.</summary>
+    /// <summary>An exiting agent that waits for the archiver while a candidate may confirm the handover.</summary>
     private static Given Lingering(Random random)
     {
         var given = Given
@@ -317,17 +332,17 @@ internal static class AnyView
     }
 
     private static void StartedJustNow(Given given, Random random) =>
-        given.With(v =>
-            v.Postgres is { Process: ServerProcess.Running running, Sql: SqlReading.Answered sql }
-                ? v with
+        given.With(view =>
+            view.Postgres is { Process: ServerProcess.Running running, Sql: SqlReading.Answered sql }
+                ? view with
                 {
-                    Postgres = v.Postgres with
+                    Postgres = view.Postgres with
                     {
-                        Process = running with { Since = v.At - TimeSpan.FromSeconds(random.Next(20)) },
-                        Sql = sql with { AskedAt = v.At - TimeSpan.FromMilliseconds(random.Next(1000)) },
+                        Process = running with { Since = view.At - TimeSpan.FromSeconds(random.Next(20)) },
+                        Sql = sql with { AskedAt = view.At - TimeSpan.FromMilliseconds(random.Next(1000)) },
                     },
                 }
-                : v
+                : view
         );
 
     private static void ChangeTheDirectory(Given given, Random random)
@@ -349,16 +364,16 @@ internal static class AnyView
         Maybe(random, 15, () => OfTheDirectory(given, d => d with { Unfinished = true }));
         Maybe(random, 15, () => OfTheDirectory(given, d => d with { Damaged = true }));
         Maybe(random, 8, () =>
-            given.With(v =>
-                v.Postgres.Sql is SqlReading.Answered sql
-                    ? v with
+            given.With(view =>
+                view.Postgres.Sql is SqlReading.Answered sql
+                    ? view with
                     {
-                        Postgres = v.Postgres with
+                        Postgres = view.Postgres with
                         {
                             Sql = sql with { Received = default, Replayed = default, Flushed = default },
                         },
                     }
-                    : v
+                    : view
             )
         );
     }
@@ -457,13 +472,13 @@ internal static class AnyView
         };
 
     private static void OfTheDirectory(Given given, Func<DataDirectory.Initialized, DataDirectory> change) =>
-        given.With(v =>
-            v.Postgres.Directory is DataDirectory.Initialized known
-                ? v with
+        given.With(view =>
+            view.Postgres.Directory is DataDirectory.Initialized known
+                ? view with
                 {
-                    Postgres = v.Postgres with { Directory = change(known) },
+                    Postgres = view.Postgres with { Directory = change(known) },
                 }
-                : v
+                : view
         );
 
     private static NodeAuthority AnyAuthority(Random random) =>
@@ -494,9 +509,11 @@ internal static class AnyView
             new JobSpec.Rewind(new(new("a"), "postgres://a"))
         );
 
+    /// <summary>Returns a duration between minus and plus <paramref name="seconds"/>.</summary>
     private static TimeSpan Some(Random random, int seconds) =>
         TimeSpan.FromSeconds((random.NextDouble() * 2 * seconds) - seconds);
 
+    /// <summary>Applies the change with a probability of one in <paramref name="oneIn"/>.</summary>
     private static void Maybe(Random random, int oneIn, Action change)
     {
         if (random.Next(oneIn) == 0)

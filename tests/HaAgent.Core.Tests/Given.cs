@@ -11,7 +11,11 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests;
 
-/// <summary>Builds the view of a healthy node of a healthy cluster a, b, c with leader a; each method changes one fact.</summary>
+/// <summary>
+/// Builds a <see cref="NodeView"/> for tests. It starts from a healthy cluster with the leader a and the replicas b and
+/// c, and each method changes one aspect.
+/// </summary>
+/// <remarks>The builder is mutable. Use <see cref="Copy"/> to derive several views from one.</remarks>
 internal sealed class Given
 {
     public const string SystemId = "7710413840860529352";
@@ -29,10 +33,10 @@ internal sealed class Given
 
     public static Given Of(NodeView view) => new(view);
 
-    /// <summary>The same, to be changed on its own.</summary>
+    /// <summary>Returns an independent builder for the same view.</summary>
     public Given Copy() => new(_view);
 
-    /// <summary>A switchover whose server is down.</summary>
+    /// <summary>Creates a switchover whose primary has shut down.</summary>
     public static Switchover Down(
         NodeName candidate,
         Lsn final,
@@ -47,14 +51,14 @@ internal sealed class Given
             .DownAt(downAt, final, timeline)
             .StreamedTo(streamed);
 
-    /// <summary>Node <paramref name="self"/>, primary and leader, its lease confirmed at this moment.</summary>
+    /// <summary>Starts with a primary that holds the lock and has just renewed its lease.</summary>
     public static Given Primary(string self = "a") =>
         new Given(Base(self)).Running(inRecovery: false).WithLease(TimeSpan.Zero).LeadBy(self);
 
-    /// <summary>Node <paramref name="self"/>, streaming from the leader a.</summary>
+    /// <summary>Starts with a replica that streams from the leader a.</summary>
     public static Given Replica(string self = "b") => new Given(Base(self)).Running(inRecovery: true).LeadBy("a");
 
-    /// <summary>A node with a data directory and no postmaster; a leads.</summary>
+    /// <summary>Starts with a stopped server in a cluster that a leads.</summary>
     public static Given Stopped(string self = "b") => new(Base(self));
 
     public static Given EmptyDirectory(string self = "b") => new Given(Base(self)).Directory(new DataDirectory.Empty());
@@ -65,21 +69,23 @@ internal sealed class Given
         return this;
     }
 
-    public Given State(Func<NodeState, NodeState> change) => With(v => v with { State = change(v.State) });
+    public Given State(Func<NodeState, NodeState> change) => With(view => view with { State = change(view.State) });
 
     public Given WithoutWatchdog() =>
         Guard(g => g with { WatchdogProblem = "/dev/watchdog: No such file or directory" });
 
-    public Given Guard(Func<GuardReading, GuardReading> change) => With(v => v with { Guard = change(v.Guard) });
+    public Given Guard(Func<GuardReading, GuardReading> change) =>
+        With(view => view with { Guard = change(view.Guard) });
 
-    public Given Settings(Func<HaSettings, HaSettings> change) => With(v => v with { Settings = change(v.Settings) });
+    public Given Settings(Func<HaSettings, HaSettings> change) =>
+        With(view => view with { Settings = change(view.Settings) });
 
     public Given Paused() => Settings(s => s with { Pause = true }).State(s => s.With(new() { WasPaused = true }));
 
     public Given Store(Func<ClusterState, ClusterState> change) =>
-        With(v => v with { Dcs = new DcsReading.Answered(change(v.Cluster!), v.At) });
+        With(view => view with { Dcs = new DcsReading.Answered(change(view.Cluster!), view.At) });
 
-    public Given StoreSilent() => With(v => v with { Dcs = new DcsReading.Silent(DcsFailure.TimedOut) });
+    public Given StoreSilent() => With(view => view with { Dcs = new DcsReading.Silent(DcsFailure.TimedOut) });
 
     public Given OldPrimaryGone() => Store(c => c with { Members = [.. c.Members.Where(m => m.Role != "primary")] });
 
@@ -88,7 +94,7 @@ internal sealed class Given
 
     public Given NobodyLeads() => Store(c => c with { Leader = null }).WithStoppedPrimaries(except: "");
 
-    /// <summary>Each other member that has not answered yet has just done so, at this node's position.</summary>
+    /// <summary>Adds a response with the default LSN for every other member that has none yet.</summary>
     public Given Polled()
     {
         var others = _view.Cluster!.Members.Select(member => member.Name).Where(name => name != _view.Self);
@@ -100,7 +106,7 @@ internal sealed class Given
         return this;
     }
 
-    /// <summary>The record of a shows a running primary, whoever holds the lock.</summary>
+    /// <summary>Makes the member key of a show a running primary, regardless of who holds the lock.</summary>
     public Given OldPrimaryRuns() => Store(c => c with { Members = c.Members.SetItem(0, Member("a", "primary")) });
 
     public Given ObtainedBy(LockOrigin origin) => State(s => s.With(new() { Origin = origin }));
@@ -119,23 +125,23 @@ internal sealed class Given
         );
 
     public Given Directory(DataDirectory directory) =>
-        With(v => v with { Postgres = v.Postgres with { Directory = directory } });
+        With(view => view with { Postgres = view.Postgres with { Directory = directory } });
 
     public Given Running(bool inRecovery, ulong position = 0x5000000) =>
-        With(v =>
-            v with
+        With(view =>
+            view with
             {
-                Postgres = v.Postgres with
+                Postgres = view.Postgres with
                 {
-                    Process = new ServerProcess.Running(4711, v.At - TimeSpan.FromHours(1)),
-                    Directory = ((DataDirectory.Initialized)v.Postgres.Directory) with
+                    Process = new ServerProcess.Running(4711, view.At - TimeSpan.FromHours(1)),
+                    Directory = ((DataDirectory.Initialized)view.Postgres.Directory) with
                     {
                         State = inRecovery ? ControlState.InArchiveRecovery : ControlState.InProduction,
                         HasStandbySignal = inRecovery,
                     },
                     Sql = new SqlReading.Answered
                     {
-                        AskedAt = v.At,
+                        AskedAt = view.At,
                         InRecovery = inRecovery,
                         Timeline = new(1),
                         Flushed = inRecovery ? default : new(position),
@@ -144,55 +150,59 @@ internal sealed class Given
                         ReplicationState = inRecovery ? "streaming" : null,
                     },
                 },
-                State = v.State.With(
+                State = view.State.With(
                     new() { RoleEstablished = true, LocalRole = inRecovery ? LocalRole.Replica : LocalRole.Primary }
                 ),
             }
         );
 
-    /// <summary>If it answers.</summary>
+    /// <summary>Pauses replay. This has no effect on a server that does not respond.</summary>
     public Given ReplayPaused(bool paused = true) =>
-        With(v =>
-            v.Postgres.Sql is SqlReading.Answered sql
-                ? v with
+        With(view =>
+            view.Postgres.Sql is SqlReading.Answered sql
+                ? view with
                 {
-                    Postgres = v.Postgres with { Sql = sql with { ReplayPaused = paused } },
+                    Postgres = view.Postgres with { Sql = sql with { ReplayPaused = paused } },
                 }
-                : v
+                : view
         );
 
     public Given NotAnswering() =>
-        With(v => v with { Postgres = v.Postgres with { Sql = new SqlReading.Unknown("no answer in time") } });
+        With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Unknown("no answer in time") } });
 
     public Given StartingUp() =>
-        With(v => v with { Postgres = v.Postgres with { Sql = new SqlReading.Rejecting(v.At) } });
+        With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Rejecting(view.At) } });
 
-    /// <summary>A lease of 30 s whose renewal was sent so long ago.</summary>
+    /// <summary>Adds a 30-second lease whose last renewal was sent <paramref name="sentAgo"/> before now.</summary>
     public Given WithLease(TimeSpan sentAgo) =>
-        With(v =>
-            v with
+        With(view =>
+            view with
             {
-                State = v.State.With(
+                State = view.State.With(
                     new()
                     {
-                        Authority = new NodeAuthority.Lease(LeaseTimes.From(v.At - sentAgo, TimeSpan.FromSeconds(30))),
-                        RenewAt = v.At - sentAgo + TimeSpan.FromSeconds(10),
+                        Authority = new NodeAuthority.Lease(
+                            LeaseTimes.From(view.At - sentAgo, TimeSpan.FromSeconds(30))
+                        ),
+                        RenewAt = view.At - sentAgo + TimeSpan.FromSeconds(10),
                         Origin = LockOrigin.Incumbent,
                     }
                 ),
             }
         );
 
-    /// <summary>The store was told which number the next timeline will have.</summary>
+    /// <summary>Adds a timeline ID that this node has reserved in the DCS.</summary>
     public Given WithReservedTimeline(uint number = 2) =>
         Store(c => c with { Timelines = c.Timelines with { Highest = new(number) } })
             .State(s => s.With(new() { ReservedTimeline = new(number) }));
 
-    /// <summary>The members' word of 30 s, asked for so long ago.</summary>
+    /// <summary>
+    /// Adds failsafe acknowledgements for 30 seconds that were requested <paramref name="sentAgo"/> before now.
+    /// </summary>
     public Given WithConsent(TimeSpan sentAgo) =>
         WithAuthority(new NodeAuthority.Consent(LeaseTimes.From(_view.At - sentAgo, TimeSpan.FromSeconds(30))));
 
-    /// <summary><c>failsafe_mode</c>, with the list of members that a leader has written under its present key.</summary>
+    /// <summary>Turns on <c>failsafe_mode</c> with the given members in <c>/failsafe</c>.</summary>
     public Given Failsafe(params string[] listed)
     {
         var members = listed.ToImmutableSortedDictionary(
@@ -205,13 +215,13 @@ internal sealed class Given
             .Store(c => c with { Failsafe = members });
     }
 
-    /// <summary>This node has promised a to lead nowhere for so long from now.</summary>
+    /// <summary>Adds a failsafe promise to the leader a that is valid for another <paramref name="left"/>.</summary>
     public Given HavingPromised(TimeSpan left) =>
         State(s => s.With(new() { Promise = new(new("a"), Now - TimeSpan.FromSeconds(1), Now + left) }));
 
     public Given WithAuthority(NodeAuthority authority) => State(m => m.With(new() { Authority = authority }));
 
-    /// <summary>The whole cluster follows a primary outside of it; its leader is no primary.</summary>
+    /// <summary>Turns the cluster into a standby cluster.</summary>
     public Given OfStandbyCluster(string address = "10.9.9.9:5432") =>
         Settings(s => s with { Standby = new(address, Slot: null) })
             .Store(c =>
@@ -224,7 +234,7 @@ internal sealed class Given
                 }
             );
 
-    /// <summary>There is a <c>pre_promote</c> script.</summary>
+    /// <summary>Configures a <c>pre_promote</c> script.</summary>
     public Given AskingBeforeAPromotion() =>
         Settings(s =>
             s with
@@ -233,8 +243,11 @@ internal sealed class Given
             }
         );
 
-    /// <summary>A synchronous mode, and what the last leader has left in <c>/sync</c>.</summary>
-    /// <param name="standbys">Without the leader, which is <c>a</c>.</param>
+    /// <summary>Turns on synchronous replication and writes <c>/sync</c> with the leader a.</summary>
+    /// <param name="quorum">
+    /// The quorum in <c>/sync</c>. Zero selects the mode <c>on</c>, and any other value the mode <c>quorum</c>.
+    /// </param>
+    /// <param name="standbys">The synchronous standbys.</param>
     public Given Synchronous(int quorum, params string[] standbys) =>
         Settings(s =>
                 s with
@@ -254,7 +267,7 @@ internal sealed class Given
     public Given Requested(string leader, string candidate) =>
         Store(c => c with { Failover = new(new(leader), new(candidate), null, new(99)) });
 
-    /// <summary>The answer of a peer, asked at this moment.</summary>
+    /// <summary>Adds the response of a peer that has just been polled.</summary>
     public Given Says(
         string peer,
         ulong position,
@@ -287,10 +300,10 @@ internal sealed class Given
         NobodyLeads().State(s => s.With(new() { Loss = new(Now, new(leader), byExpiry, early) }));
 
     public Given Job(JobSpec spec, PermitKind? permit = null) =>
-        With(v => v with { Job = new(1, spec, v.At, "", permit, false) });
+        With(view => view with { Job = new(1, spec, view.At, "", permit, false) });
 
     public Given Asked(OperatorRequest request) =>
-        With(v => v with { Requests = [new RequestView(1, request, v.At, false)] });
+        With(view => view with { Requests = [new RequestView(1, request, view.At, false)] });
 
     private Given Says(string peer, PeerAnswer answer) => State(m => After.Answer(m, new(new(peer), Now, answer)));
 
@@ -342,12 +355,15 @@ internal sealed class Given
         };
     }
 
-    /// <summary>These slots are on the local server, and no others.</summary>
+    /// <summary>Sets the replication slots of the local server.</summary>
     public Given Slots(params IEnumerable<SlotReading> present) =>
-        With(v =>
-            v with
+        With(view =>
+            view with
             {
-                Postgres = v.Postgres with { Sql = (SqlReading.Answered)v.Postgres.Sql with { Slots = [.. present] } },
+                Postgres = view.Postgres with
+                {
+                    Sql = (SqlReading.Answered)view.Postgres.Sql with { Slots = [.. present] },
+                },
             }
         );
 

@@ -4,7 +4,7 @@ using HaAgent.Core.Operations;
 
 namespace HaAgent.Core.Tests;
 
-/// <summary>Operations that are under way, without the events that would lead there.</summary>
+/// <summary>Builds operations in progress without replaying the events that lead to them.</summary>
 internal static class OperationFacts
 {
     public static Bootstrap At(this Bootstrap bootstrap, BootstrapStep step) =>

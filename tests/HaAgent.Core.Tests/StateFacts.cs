@@ -11,7 +11,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests;
 
-/// <summary>Facts that a test puts into the state of a node, whoever owns them: only here are the doors that the compiler closes to the core.</summary>
+/// <summary>
+/// Values that a test writes into a <see cref="NodeState"/>. It uses reflection to bypass the private setters, through
+/// which only events can change the state in production.
+/// </summary>
 internal sealed class StateFacts
 {
     private static readonly ConcurrentDictionary<(Type Type, string Name), PropertyInfo> Properties = new();
@@ -321,7 +324,7 @@ internal sealed class StateFacts
 
     private void Set(string field, object? value) => _changes.Add(state => Put(state, field, value));
 
-    /// <summary>Into a copy of the part: others may hold the same one.</summary>
+    /// <summary>Sets a property on a copy of the nested record, because other states may share the original.</summary>
     private void Set(string part, string field, object? value) =>
         _changes.Add(state =>
         {
@@ -332,7 +335,7 @@ internal sealed class StateFacts
             Put(state, part, copy);
         });
 
-    /// <summary>A copy of a record, with a field set that only its own type may set.</summary>
+    /// <summary>Returns a copy of a record with one private property changed.</summary>
     public static T Changed<T>(T record, string field, object? value)
         where T : notnull
     {
@@ -347,7 +350,7 @@ internal sealed class StateFacts
     private static PropertyInfo Property(Type type, string name) =>
         Properties.GetOrAdd((type, name), key => key.Type.GetProperty(key.Name)!);
 
-    /// <summary>What <c>with</c> calls.</summary>
+    /// <summary>Finds the compiler-generated method behind a <c>with</c> expression.</summary>
     private static MethodInvoker Cloning(Type type) => MethodInvoker.Create(type.GetMethod("<Clone>$")!);
 }
 

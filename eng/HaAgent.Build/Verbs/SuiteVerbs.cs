@@ -60,7 +60,7 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     }
 
     public Task<int> WriteDecisionsAsync() =>
-        RegenerateAsync(Suites.Core.WithVariable("HAAGENT_WRITE_DECISIONS", "1"), "The_document_of_decisions");
+        RegenerateAsync(Suites.Core.WithVariable("HAAGENT_WRITE_DECISIONS", "1"), "DecisionsDocumentTests");
 
     public Task<int> WriteManualPageAsync() =>
         RegenerateAsync(Suites.Ctl.WithVariable("HAAGENT_WRITE_MAN", "1"), "The_manual_page");

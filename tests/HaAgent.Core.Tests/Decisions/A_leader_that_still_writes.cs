@@ -5,13 +5,16 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary><c>primary_race_backoff</c>: the key of the leader has expired, and its PostgreSQL may write on.</summary>
+/// <summary>
+/// Tests <c>primary_race_backoff</c>, which delays the election when the lock has expired but the primary may still be
+/// writing.
+/// </summary>
 public class A_leader_that_still_writes
 {
     private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(25);
 
     [Theory]
-    [InlineData(0, false, true)] // nobody can tell yet
+    [InlineData(0, false, true)] // It is too early to know whether WAL arrives.
     [InlineData(9, false, true)]
     [InlineData(10, false, false)]
     [InlineData(10, true, true)]
@@ -32,12 +35,12 @@ public class A_leader_that_still_writes
         Assert.False(
             Waits(
                 Lost(0, hasMoved: true)
-                    .With(v =>
-                        v with
+                    .With(view =>
+                        view with
                         {
-                            Postgres = v.Postgres with
+                            Postgres = view.Postgres with
                             {
-                                Sql = (SqlReading.Answered)v.Postgres.Sql with { ReplicationState = null },
+                                Sql = (SqlReading.Answered)view.Postgres.Sql with { ReplicationState = null },
                             },
                         }
                     )
@@ -66,7 +69,7 @@ public class A_leader_that_still_writes
         After.Readings(
             Given
                 .Replica()
-                .With(v => v with { At = v.At + TimeSpan.FromSeconds(seconds) })
+                .With(view => view with { At = view.At + TimeSpan.FromSeconds(seconds) })
                 .Running(inRecovery: true, position)
                 .State(_ => state)
         );
@@ -77,7 +80,7 @@ public class A_leader_that_still_writes
             .Loss(byExpiry)
             .Settings(s => s with { PrimaryRaceBackoff = Backoff })
             .State(s => s.With(new() { Wal = new(Given.Now, Given.Here, hasMoved) }))
-            .With(v => v with { At = v.At + TimeSpan.FromSeconds(lostFor) });
+            .With(view => view with { At = view.At + TimeSpan.FromSeconds(lostFor) });
 
     private static bool Waits(Given given) => Decider.Decide(given).Decision.Reason.Id == ReasonId.PrimaryStillWrites;
 }

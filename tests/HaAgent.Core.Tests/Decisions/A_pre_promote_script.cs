@@ -18,7 +18,7 @@ public class A_pre_promote_script
 
     private static Given Winner() => Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero).AskingBeforeAPromotion();
 
-    /// <summary>A node on its way to lead, with some facts that may be in its way.</summary>
+    /// <summary>Builds a replica that holds the lock, with random changes that may prevent its promotion.</summary>
     private static NodeView AnyWinner(Random random)
     {
         var given = Winner()
@@ -85,7 +85,7 @@ public class A_pre_promote_script
         }
     }
 
-    /// <summary>Else it would be begun and killed, again and again.</summary>
+    /// <summary>Otherwise the script would be started and killed in a loop.</summary>
     [Fact]
     public void Is_never_begun_to_be_called_off_at_once()
     {
@@ -100,7 +100,7 @@ public class A_pre_promote_script
                 Assert.False(next.Decision is Decision.CancelJob, $"seed {seed}: {next}");
                 Assert.True(
                     view.At < view.State.Leadership.Authority.FenceAt,
-                    $"seed {seed}: no time is left for what it is asked about"
+                    $"seed {seed}: the lease is too short for the promotion"
                 );
             }
         }
@@ -117,7 +117,7 @@ public class A_pre_promote_script
         CalledOff(Asking().Tags(t => t with { NoFailover = true }));
         CalledOff(Asking().Requested("", "c"));
         CalledOff(Asking().Requested("b", ""));
-        CalledOff(Asking().Paused().OldPrimaryRuns()); // and "a" is primary: somebody has started it by hand
+        CalledOff(Asking().Paused().OldPrimaryRuns()); // The member a was started as primary by hand.
         CalledOff(Given.Stopped().LeadBy("b").WithLease(TimeSpan.Zero).Job(Asked));
 
         static void CalledOff(Given given) => given.MustDecide<Decision.CancelJob>(ReasonId.PrePromoteCalledOff);
@@ -127,7 +127,7 @@ public class A_pre_promote_script
     public void Is_left_alone_while_it_may_still_matter()
     {
         GoesOn(Asking());
-        GoesOn(Asking().NotAnswering()); // S6
+        GoesOn(Asking().NotAnswering()); // Invariant S6
         GoesOn(Asking().StoreSilent());
         GoesOn(
             Asking()
@@ -135,10 +135,11 @@ public class A_pre_promote_script
                 .State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) }))
         );
         GoesOn(Asking().Requested("", "b"));
-        GoesOn(Asking().Requested("a", "c")); // of the leader before
+        GoesOn(Asking().Requested("a", "c")); // This request was meant for the previous leader.
         GoesOn(Asking().OldPrimaryGone().Paused());
         GoesOn(Asking().Paused().Requested("", "b"));
-        GoesOn(Winner().Requested("", "c").Job(Asked with { Request = new(99) })); // it was there when this node won the key
+        // This request is older than the script.
+        GoesOn(Winner().Requested("", "c").Job(Asked with { Request = new(99) }));
 
         static void GoesOn(Given given) => given.MustDecide<Decision.Wait>(ReasonId.JobRunning);
     }
@@ -155,11 +156,12 @@ public class A_pre_promote_script
 
         Winner()
             .Paused()
-            .OldPrimaryRuns() // S1: "a" was started by hand meanwhile
+            .OldPrimaryRuns() // The member a has since been started by hand (invariant S1).
             .State(s => s.With(new() { Promotion = PromotionStep.Agreed }))
             .MustDecide<Decision.ReleaseLease>(ReasonId.PauseReleaseNotPrimary);
 
-        // Once it was primary that is over: a standby that an operator makes of it is not promoted against his will.
+        // The approval ends with the promotion. If an operator later makes the server a standby, it is not promoted
+        // again.
         var leads = After.Readings(Given.Primary("b").State(s => s.With(new() { Promotion = PromotionStep.Agreed })));
         Winner()
             .OldPrimaryGone()

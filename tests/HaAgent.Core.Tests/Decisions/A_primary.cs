@@ -124,7 +124,7 @@ public class A_leader_asked_to_hand_over
     [Theory]
     [InlineData(0, ReasonId.RequestScheduleDue)]
     [InlineData(15, ReasonId.RequestScheduleDue)]
-    [InlineData(15.1, ReasonId.RequestStale)] // one and a half loop_wait
+    [InlineData(15.1, ReasonId.RequestStale)] // The limit is 1.5 * loop_wait.
     public void Begins_a_scheduled_request_at_its_time_or_never(double secondsLate, ReasonId reason) =>
         Assert.Equal(
             reason,
@@ -162,7 +162,10 @@ public class An_old_primary_that_is_down_for_a_hand_over
                 .FinalPosition
         );
 
-    /// <summary>More than there is: a candidate that streams from nobody may be on another timeline than it says.</summary>
+    /// <summary>
+    /// A candidate that is not streaming may report the wrong timeline. An LSN beyond the end of the local WAL proves
+    /// that.
+    /// </summary>
     [Theory]
     [InlineData(120, ReasonId.HandOverConfirmed)]
     [InlineData(121, ReasonId.HandOverWaiting)]
@@ -192,7 +195,10 @@ public class An_old_primary_that_is_down_for_a_hand_over
                 .Decision.Reason.Id
         );
 
-    /// <summary>It may receive the rest. An archiver that hangs would keep the agent from ending, and the key from everybody.</summary>
+    /// <summary>
+    /// The replica may still receive the remaining WAL. The wait is limited, because a hung archiver would otherwise
+    /// keep the agent running and the lock held.
+    /// </summary>
     [Fact]
     public void Waits_a_minute_for_a_replica_that_streamed_when_the_agent_is_ending()
     {
@@ -224,7 +230,8 @@ public class An_old_primary_that_is_down_for_a_hand_over
     }
 
     [Fact]
-    public void Is_not_stopped_again_while_its_postmaster_only_lingers() => // an archiver that takes its time
+    // For example, because of a slow archiver.
+    public void Is_not_stopped_again_while_its_postmaster_only_lingers() =>
         Assert.True(
             Down(Given.Primary("a").LeadBy("b"), released: true)
                 .WithAuthority(new NodeAuthority.None())

@@ -16,7 +16,8 @@ public class A_race_between_two_histories
             .Loss(leader: "a")
             .SaysNothing("a")
             .Says("c", 0x4800000, timeline: 2)
-            .Settings(s => s with { MaximumLagOnFailover = new(long.MaxValue) }) // not the question here
+            // Lag is irrelevant to these tests.
+            .Settings(s => s with { MaximumLagOnFailover = new(long.MaxValue) })
             .Store(c =>
                 c with
                 {
@@ -24,12 +25,12 @@ public class A_race_between_two_histories
                     Members = [Given.Member("b", "replica"), Given.Member("c", "replica")],
                 }
             )
-            .With(v =>
-                v with
+            .With(view =>
+                view with
                 {
-                    Postgres = v.Postgres with
+                    Postgres = view.Postgres with
                     {
-                        Sql = ((SqlReading.Answered)v.Postgres.Sql) with
+                        Sql = ((SqlReading.Answered)view.Postgres.Sql) with
                         {
                             Timeline = new(timeline),
                             Received = new(position),
@@ -40,13 +41,15 @@ public class A_race_between_two_histories
             );
 
     [Theory]
-    [InlineData(1u, 0x5000000ul, ReasonId.AnotherIsAhead)] // further, on what the cluster has left
-    [InlineData(1u, 0x3000000ul, ReasonId.AnotherIsAhead)] // behind
+    [InlineData(1u, 0x5000000ul, ReasonId.AnotherIsAhead)] // A higher LSN, but on the abandoned branch.
+    [InlineData(1u, 0x3000000ul, ReasonId.AnotherIsAhead)] // A lower LSN.
     [InlineData(2u, 0x5000000ul, ReasonId.Healthiest)]
     public void Is_lost_by_who_has_left_the_clusters(uint timeline, ulong position, ReasonId reason) =>
         Assert.Equal(reason, Decider.Decide(After(timeline, position)).Decision.Reason.Id);
 
-    /// <summary>The leader of timeline 2 is gone and has not written down where it began.</summary>
+    /// <summary>
+    /// Builds an election in which the leader of timeline 2 was lost before it could write <c>/history</c>.
+    /// </summary>
     private static Given BeforeItIsWritten(uint timeline, ulong position, uint wroteOn, uint theirs) =>
         After(timeline, position)
             .Says("c", 0x4800000, timeline: theirs)
@@ -83,13 +86,13 @@ public class A_race_between_two_histories
                     BeforeItIsWritten(1, 0x5000000, wroteOn: 1, theirs: 2)
                         .Loss(leader: "b")
                         .SaysNothing("a")
-                        .With(v =>
-                            v with
+                        .With(view =>
+                            view with
                             {
-                                State = v.State.With(
+                                State = view.State.With(
                                     new()
                                     {
-                                        LastLed = v.Cluster! with
+                                        LastLed = view.Cluster! with
                                         {
                                             Members = [Given.Member("c", "replica") with { Timeline = new(2) }],
                                         },
@@ -101,7 +104,7 @@ public class A_race_between_two_histories
                 .Decision.Reason.Id
         );
 
-    /// <summary>It did not get to stream from the last leader, and nobody could tell it why.</summary>
+    /// <summary>The replica never streamed from the last leader, and its divergence check did not run.</summary>
     [Fact]
     public void Is_lost_by_a_replica_whose_history_was_in_doubt_when_the_leader_was_lost() =>
         Assert.Equal(
@@ -154,7 +157,7 @@ public class A_race_between_two_histories
             AbandonedBranch.MustNotBeWaitedFor(
                 Given.Replica().State(s => s.With(new() { Rewind = RewindState.Failed }))
             )
-        ); // somebody leads
+        ); // The cluster has a leader.
     }
 
     [Fact]

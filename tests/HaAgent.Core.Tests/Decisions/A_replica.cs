@@ -9,8 +9,8 @@ public class A_replica
     private const ulong Here = 0x5000000;
 
     /// <summary>
-    /// The deletion was asked for and nobody knows what came of it: the key ends with its lease at the latest. Confirmed again, it would be
-    /// promoted upon without a race.
+    /// The outcome of the release is unknown, and the key expires with its lease at the latest. Renewing it would lead
+    /// to a promotion without an election.
     /// </summary>
     [Fact]
     public void Does_not_take_back_a_key_that_it_gave_up_a_moment_ago()
@@ -52,16 +52,17 @@ public class A_replica
     }
 
     [Fact]
-    public void Uses_answers_as_old_as_a_round_with_a_silent_peer_takes() => // or no round would ever be complete
+    // Otherwise an unreachable peer would block the election.
+    public void Uses_answers_as_old_as_a_round_with_a_silent_peer_takes() =>
         Given
             .Replica()
             .Loss()
             .SaysNothing("a")
             .Says("c", Here)
-            .With(v => v with { At = Given.Now + TimeSpan.FromSeconds(2) })
+            .With(view => view with { At = Given.Now + TimeSpan.FromSeconds(2) })
             .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
 
-    /// <summary>To another one that is as far and replays, but for no longer than a lease (L1).</summary>
+    /// <summary>It yields to a replaying peer at the same LSN, but for at most one <c>ttl</c> (invariant L1).</summary>
     [Fact]
     public void Yields_when_its_replay_is_paused_only_to_who_is_better_off()
     {
@@ -91,14 +92,17 @@ public class A_replica
         var behind = Given.Replica("c").Running(inRecovery: true, Here - 1).Loss(byExpiry: false).Says("b", Here - 2);
         behind.SaysNothing("a").MustDecide<Decision.Wait>(ReasonId.GivenAwayAhead);
         behind.SaysNothing("a", PeerSilence.NoPosition).MustDecide<Decision.Wait>(ReasonId.GivenAwayAhead);
-        behind.Copy().Says("a", Here - 1).MustDecide<Decision.RaceForLease>(ReasonId.Healthiest); // now all have told that they have no more
+        // Now every peer has reported a position that is not ahead.
+        behind.Copy().Says("a", Here - 1).MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
         var ttl = behind.Build().Settings.Ttl;
         behind
             .State(s => s.With(new() { Loss = s.Store.Loss! with { At = Given.Now - ttl } }))
             .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
     }
 
-    /// <summary>All certificates may have run out together: the replica that is behind hears nobody who is ahead.</summary>
+    /// <summary>
+    /// If all certificates expire together, a lagging replica cannot poll the members that are ahead of it.
+    /// </summary>
     [Fact]
     public void Waits_for_a_peer_that_is_alive_and_cannot_be_asked_but_not_for_ever()
     {
@@ -109,7 +113,7 @@ public class A_replica
             (wait.Reason.Facts.Node.Value, wait.Reason.Facts.At)
         );
 
-        // It is asked again and again, and that does not prolong the wait.
+        // Repeated polls do not extend the wait.
         var ttl = given.Build().Settings.Ttl;
         given
             .State(s => s.With(new() { UnheardSince = Given.Now - ttl }))
@@ -117,7 +121,9 @@ public class A_replica
             .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
     }
 
-    /// <summary>Or each waits for the other: whoever could have taken over by the lag allowed has less, and sees that.</summary>
+    /// <summary>
+    /// Otherwise both would wait: a candidate within the lag limit can still be behind, and yields to this node.
+    /// </summary>
     [Fact]
     public void That_was_to_hand_over_leaves_the_key_only_to_who_has_as_much()
     {

@@ -4,14 +4,17 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary>Its leader has begun a timeline of the number that it is on itself. PostgreSQL connects, takes WAL that does not fit, breaks off, and connects again.</summary>
+/// <summary>
+/// Tests a replica whose leader has a different timeline with the same ID. PostgreSQL connects, fails to apply the WAL,
+/// disconnects, and tries again.
+/// </summary>
 public class A_replica_that_is_fed_in_vain
 {
     private const ulong Here = 0x5000000;
 
     [Theory]
-    [InlineData(0ul, RewindState.CheckDue)] // it stands still
-    [InlineData(8ul, RewindState.Idle)] // it gets on: the network is bad, and nothing else
+    [InlineData(0ul, RewindState.CheckDue)] // Replay makes no progress.
+    [InlineData(8ul, RewindState.Idle)] // Replay progresses, so only the network is unreliable.
     public void Looks_at_its_history_again(ulong replaysEachTime, RewindState expected)
     {
         NodeView view = Given.Replica();

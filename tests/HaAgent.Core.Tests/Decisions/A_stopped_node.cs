@@ -25,7 +25,7 @@ public class A_stopped_node
         Down(TimeSpan.FromSeconds(19)).MustDecide<Decision.Wait>(ReasonId.RewindCheckDue);
         Down(TimeSpan.FromSeconds(20)).MustStart<JobSpec.StartReplica>(ReasonId.StartAsReplica);
 
-        // What it wrote last may be nobody else's: that is not shown to anybody before it was compared.
+        // A crashed primary may have unreplicated WAL, so it must not serve reads before the divergence check.
         Down(TimeSpan.FromMinutes(5)).Directory(Crashed).MustDecide<Decision.Wait>(ReasonId.RewindCheckDue);
 
         static Given Down(TimeSpan since) =>
@@ -34,7 +34,12 @@ public class A_stopped_node
                 .Store(c => c with { Members = [Given.Member("a", "replica")] })
                 .Settings(s => s with { UsePgRewind = true })
                 .State(s => s.With(new() { Rewind = RewindState.CheckDue }))
-                .With(v => v with { Postgres = v.Postgres with { Process = new ServerProcess.None(v.At - since) } });
+                .With(view =>
+                    view with
+                    {
+                        Postgres = view.Postgres with { Process = new ServerProcess.None(view.At - since) },
+                    }
+                );
     }
 
     [Fact]
@@ -47,7 +52,10 @@ public class A_stopped_node
         );
     }
 
-    /// <summary>A volume that is mounted at that moment may hold an older copy, and would be promoted with the key that the newer one has won.</summary>
+    /// <summary>
+    /// A volume that is mounted at that moment may hold older data, which must not be promoted with a lock that the
+    /// newer data has won.
+    /// </summary>
     [Fact]
     public void That_was_to_be_promoted_is_started_again_from_the_same_directory_or_not_at_all()
     {
@@ -60,7 +68,9 @@ public class A_stopped_node
         Assert.Equal(ranFrom, given.MustStart<JobSpec.StartReplica>(ReasonId.StartAsReadOnly).Directory);
     }
 
-    /// <summary>Its hand-over ended when it was fenced for want of a guard, and the key was never gone.</summary>
+    /// <summary>
+    /// The server was fenced during the handover because the guard was missing, and this node still holds the lock.
+    /// </summary>
     [Fact]
     public void Without_a_guard_tells_with_the_key_how_far_its_hand_over_had_come() =>
         Assert.Equal(

@@ -4,7 +4,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary>Each commit is with one of two standbys, <c>b</c> and <c>c</c>. Their leader is lost, and <c>b</c> may lead when <c>c</c> is not ahead of it.</summary>
+/// <summary>
+/// Tests elections in quorum mode, in which every commit is on at least one of the standbys b and c. After the loss of
+/// the leader, b may lead only if c is not ahead of it.
+/// </summary>
 public class A_vote_of_a_synchronous_standby
 {
     private const ulong Here = 0x5000000;
@@ -12,9 +15,9 @@ public class A_vote_of_a_synchronous_standby
     [Theory]
     [InlineData(1u, Here, 1u, Here, true)]
     [InlineData(1u, Here, 1u, Here + 1, false)]
-    [InlineData(1u, Here, 2u, Here - 1, false)] // it was there when a later leader took writes, which this one never saw
-    [InlineData(2u, Here, 1u, Here + 1, true)] // what it has more was written beside that leader, and promised to nobody
-    [InlineData(1u, Here, 0u, Here, false)] // it cannot tell on which timeline it is
+    [InlineData(1u, Here, 2u, Here - 1, false)] // The peer has commits of a later leader.
+    [InlineData(2u, Here, 1u, Here + 1, true)] // The peer's additional WAL is on an abandoned branch.
+    [InlineData(1u, Here, 0u, Here, false)] // The peer's timeline is unknown.
     public void Counts_within_one_history(uint mine, ulong position, uint theirs, ulong theirPosition, bool counts) =>
         Assert.Equal(counts, HasAll(Election(mine, position).Says("c", theirPosition, timeline: theirs)));
 
@@ -36,12 +39,12 @@ public class A_vote_of_a_synchronous_standby
             election => Assert.False(HasAll(election))
         );
 
-    /// <summary>Its agent stood still before it could write its name into <c>/sync</c>.</summary>
+    /// <summary>The last leader's agent failed before it could write its name to <c>/sync</c>.</summary>
     [Theory]
     [InlineData("b", 2u, 2u, true)]
-    [InlineData("b", 2u, 3u, false)] // another has been promoted since
-    [InlineData("a", 2u, 2u, false)] // another was the last leader
-    [InlineData("b", 1u, 2u, false)] // it wrote long ago, and has streamed since
+    [InlineData("b", 2u, 3u, false)] // Another member has been promoted since.
+    [InlineData("a", 2u, 2u, false)] // Another member was the last leader.
+    [InlineData("b", 1u, 2u, false)] // This node was primary on an older timeline.
     public void Is_not_needed_by_who_led_last(string lastLeader, uint wroteOn, uint highest, bool leads) =>
         Assert.Equal(
             leads,
@@ -54,7 +57,7 @@ public class A_vote_of_a_synchronous_standby
             )
         );
 
-    /// <summary><c>/sync</c> names <c>a</c> as the leader, and <c>a</c> is a replica with more WAL now.</summary>
+    /// <summary><c>/sync</c> names a as the leader, but a is now a replica with more WAL.</summary>
     [Fact]
     public void Does_not_pass_over_a_former_leader_that_has_followed_a_later_one()
     {
@@ -63,11 +66,14 @@ public class A_vote_of_a_synchronous_standby
         After(lost: "c").MustDecide<Decision.Wait>(ReasonId.AnotherIsAhead);
     }
 
-    /// <summary>The leader of timeline 2 was lost before it wrote <c>/sync</c> or its history. Who is on timeline 1 gets no vote from <c>b</c>, so <c>b</c> has to lead.</summary>
+    /// <summary>
+    /// The leader of timeline 2 was lost before it wrote <c>/sync</c> or <c>/history</c>. A member on timeline 1 gets
+    /// no vote from b, so b must lead.
+    /// </summary>
     [Theory]
     [InlineData("a", "c", 1u, true)]
     [InlineData("c", "a", 2u, true)]
-    [InlineData("c", "a", 1u, false)] // no leader has taken that number: b was promoted by hand
+    [InlineData("c", "a", 1u, false)] // No leader reserved timeline 2, so b was promoted by hand.
     public void Does_not_wait_for_a_longer_branch_of_an_older_timeline(
         string longer,
         string lost,
@@ -99,15 +105,15 @@ public class A_vote_of_a_synchronous_standby
             .Synchronous(quorum: 1, "b", "c")
             .Loss()
             .SaysNothing("a")
-            .With(v =>
+            .With(view =>
             {
-                var sql = (SqlReading.Answered)v.Postgres.Sql with
+                var sql = (SqlReading.Answered)view.Postgres.Sql with
                 {
                     Timeline = new(timeline),
                     Received = new(position),
                     Replayed = new(position),
                     ReplicationState = null,
                 };
-                return v with { Postgres = v.Postgres with { Sql = change?.Invoke(sql) ?? sql } };
+                return view with { Postgres = view.Postgres with { Sql = change?.Invoke(sql) ?? sql } };
             });
 }

@@ -9,17 +9,19 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary>What holds for every view that can be made up, however odd.</summary>
+/// <summary>
+/// Checks the invariants of docs/invariants.md, and that the rules are pure, on thousands of random views.
+/// </summary>
 public class Laws
 {
-    /// <summary>Whoever compares objects, or asks anything but the view, decides in another way the second time.</summary>
+    /// <summary>This fails if a rule compares references, or depends on anything other than the view.</summary>
     [Fact]
     public void Every_view_has_a_decision_and_an_equal_one_has_the_same() =>
         ForMany(
             (seed, view) =>
             {
                 var (first, second) = (Decider.Decide(view), Decider.Decide(Equal(view)));
-                if (first != second && first.ToString() != second.ToString()) // lists are equal only to themselves
+                if (first != second && first.ToString() != second.ToString()) // Arrays compare by reference.
                 {
                     Assert.Fail($"seed {seed}: {first}, then {second}");
                 }
@@ -64,7 +66,10 @@ public class Laws
                 }
             }
         );
-        Assert.True(promotions > 30 && starts > 30, $"{promotions} promotions and {starts} starts prove little");
+        Assert.True(
+            promotions > 30 && starts > 30,
+            $"Too few cases were checked: {promotions} promotions and {starts} starts"
+        );
     }
 
     [Fact]
@@ -152,7 +157,8 @@ public class Laws
                 var bare = view with
                 {
                     Settings = view.Settings with { Pause = false },
-                    State = view.State.With(new() { Operation = null }), // there the runner of jobs refuses
+                    // During an operation, the job runner enforces this.
+                    State = view.State.With(new() { Operation = null }),
                     Guard = GuardReading.Watching with { MissingSince = view.At },
                 };
                 var decision = Decider.Decide(bare).Decision;
@@ -174,7 +180,8 @@ public class Laws
                     State = view.State.With(
                         new()
                         {
-                            Authority = new NodeAuthority.None(), // as it was when the promise was given
+                            // A promise is made only without write authority.
+                            Authority = new NodeAuthority.None(),
                             Operation = null,
                             Promise = new(new("a"), view.At, view.At + TimeSpan.FromSeconds(10)),
                         }
@@ -193,7 +200,7 @@ public class Laws
             }
         );
 
-    /// <summary>Were one promoted, it would be a second writer beside the remote primary.</summary>
+    /// <summary>A writable server would be a second primary next to the remote one.</summary>
     [Fact]
     public void No_server_of_a_standby_cluster_is_made_writable() => // S1
         ForMany(
@@ -218,7 +225,8 @@ public class Laws
                 if (
                     bare.Postgres is { IsRunning: true, InRecovery: false }
                     && bare.State.Leadership.Authority is not NodeAuthority.Bootstrap
-                    && bare.State.Leadership.ReclaimUntil is null // a rollback of the DCS brings back old leader keys
+                    // A rollback of the DCS brings back old leader keys.
+                    && bare.State.Leadership.ReclaimUntil is null
                     && bare.Cluster is { Leader: { } leader }
                     && leader.Name != bare.Self
                 )
@@ -233,7 +241,8 @@ public class Laws
         ForMany(
             (seed, view) =>
             {
-                var isEndingInSwitchover = view.State is { ShutdownRequested: true, Operation: Switchover }; // there the start itself refuses
+                // In that case, the start job enforces the invariant.
+                var isEndingInSwitchover = view.State is { ShutdownRequested: true, Operation: Switchover };
                 if (
                     view.Postgres.Directory is DataDirectory.Initialized { Damaged: true }
                     && !view.Postgres.IsRunning
@@ -263,7 +272,7 @@ public class Laws
                 {
                     var leader = view.Cluster?.LeaderMember;
                     Assert.True(
-                        view.Settings.Standby is not null // then the step itself asks the remote primary
+                        view.Settings.Standby is not null // The job queries the remote primary itself.
                             || (leader is { IsPrimaryByRole: true, IsRunning: true } && leader.Name != view.Self),
                         $"seed {seed}"
                     );
@@ -377,7 +386,7 @@ public class Laws
     private static bool Holds(NodeView view) =>
         view.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(view.At);
 
-    /// <summary>The same facts in objects of their own: nothing in the store's picture is one with what the state has kept of it.</summary>
+    /// <summary>Returns a deep copy, so that the readings share no object with the state.</summary>
     private static NodeView Equal(NodeView view) =>
         view with
         {

@@ -5,7 +5,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.LogicalSlotExamples;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary>How copies of permanent logical slots affect switchovers and elections.</summary>
+/// <summary>Tests how copies of permanent logical slots affect switchovers and elections.</summary>
 public class LogicalSlotRuleTests
 {
     private static readonly ulong Here = Given.Here.Value;

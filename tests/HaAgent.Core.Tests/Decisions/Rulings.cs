@@ -4,9 +4,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Decisions;
 
+/// <summary>Assertions on the decision that the rules make for a view.</summary>
 internal static class Rulings
 {
-    /// <summary>The ruling on this view: its decision must be a <typeparamref name="T"/> for this reason.</summary>
+    /// <summary>Asserts the type and the reason of the decision, and returns it.</summary>
     public static T MustDecide<T>(this Given given, ReasonId reason)
         where T : Decision
     {
@@ -15,11 +16,11 @@ internal static class Rulings
         return Assert.IsType<T>(decision);
     }
 
-    /// <summary>The job that is started on this view: it must be a <typeparamref name="T"/> for this reason.</summary>
+    /// <summary>Asserts that a job of the given type is started for the given reason, and returns the job.</summary>
     public static T MustStart<T>(this Given given, ReasonId reason)
         where T : JobSpec => Assert.IsType<T>(given.MustDecide<Decision.StartJob>(reason).Job);
 
-    /// <summary>The decision on this view, whichever rule it comes from.</summary>
+    /// <summary>Asserts the type of the decision, and returns it.</summary>
     public static T Decided<T>(this Given given)
         where T : Decision => Assert.IsType<T>(Decider.Decide((NodeView)given).Decision);
 }

@@ -7,7 +7,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary>Its number is one that nobody in the cluster has used (S7).</summary>
+/// <summary>Tests that a promotion uses a timeline ID that no member has used (invariant S7).</summary>
 public class The_next_timeline
 {
     private static Given Winner() => Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero);
@@ -24,7 +24,8 @@ public class The_next_timeline
         Reserves(4, Winner().Store(c => c with { History = [new(new(2), new(1), "", null, "c")] }));
 
     [Fact]
-    public void Follows_the_one_that_a_member_was_on_which_is_gone() => // a leader of another kind, that wrote nothing down
+    // For example, a Patroni leader, which reserves no ID.
+    public void Follows_the_one_that_a_member_was_on_which_is_gone() =>
         Reserves(
             8,
             Winner()
@@ -59,7 +60,8 @@ public class The_next_timeline
     public void Is_taken_unreserved_when_the_store_has_denied_the_key_for_a_loop_wait()
     {
         var given = Winner().Says("c", 0x4000000, timeline: 5).State(s => Denied(Denied(s, ago: 10), ago: 0));
-        Winner().State(s => Denied(s, ago: 10)).MustDecide<Decision.ReserveTimeline>(ReasonId.TimelineReserved); // once may be a moment's overload
+        // A single denial may be temporary.
+        Winner().State(s => Denied(s, ago: 10)).MustDecide<Decision.ReserveTimeline>(ReasonId.TimelineReserved);
 
         var promote = Assert.IsType<JobSpec.Promote>(
             given.MustDecide<Decision.StartJob>(ReasonId.PromoteWonTheLease).Job

@@ -10,7 +10,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Requests;
 
-/// <summary>Who may give it, and what it binds to. The argument is in docs/adr/0022-failsafe-mode.md.</summary>
+/// <summary>
+/// Tests when a node makes a failsafe promise, and what the promise forbids. See docs/adr/0022-failsafe-mode.md.
+/// </summary>
 public class A_promise_to_a_leader_without_the_store
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
@@ -52,7 +54,7 @@ public class A_promise_to_a_leader_without_the_store
     public void Is_refused_where_the_store_shows_that_another_leads() =>
         Assert.Equal(503, CodeOf(Given.Replica().Failsafe("a", "b").LeadBy("c")));
 
-    /// <summary>Its effect could come after the promise.</summary>
+    /// <summary>The pending request could acquire the lock after the promise has been made.</summary>
     [Fact]
     public void Waits_for_the_answer_to_a_request_for_the_key() =>
         Assert.Equal(
@@ -66,7 +68,7 @@ public class A_promise_to_a_leader_without_the_store
             ).Reason.Id
         );
 
-    /// <summary>A restart of the agent would undo it.</summary>
+    /// <summary>A promise that is not saved would be lost in a restart of the agent.</summary>
     [Fact]
     public async Task Is_not_confirmed_when_it_cannot_be_saved()
     {
@@ -123,7 +125,9 @@ public class A_promise_to_a_leader_without_the_store
         Assert.Equal(Given.Now + Ttl, state.Failsafe.Promise!.Until);
     }
 
-    /// <summary>The old leader hands over soon after an outage: the candidate need not wait.</summary>
+    /// <summary>
+    /// If the leader switches over soon after an outage, the candidate need not wait for its promise to expire.
+    /// </summary>
     [Fact]
     public void Ends_when_a_leader_seen_since_gives_the_key_away()
     {
@@ -136,7 +140,7 @@ public class A_promise_to_a_leader_without_the_store
         var released = After.Readings(led.Copy().State(_ => seen).NobodyLeads());
         Assert.Null(released.Failsafe.Promise);
 
-        // The lease of the key ended, and all that hung on it.
+        // The lease has expired, which also removes the leader's member key.
         var expired = After.Readings(
             led.Copy()
                 .State(_ => seen)
@@ -154,7 +158,7 @@ public class A_promise_to_a_leader_without_the_store
         var view = led.Copy().State(_ => state).Loss();
         Assert.True(After.Readings(view).Failsafe.IsUnlisted);
 
-        // The leader may not have heard that the mode was switched off, and the store may have lost the list.
+        // The leader may not know that the mode was turned off, and the DCS may have lost the list.
         Assert.True(After.Readings(view.Copy().Settings(s => s with { Failsafe = false })).Failsafe.IsUnlisted);
         Assert.True(After.Readings(view.Copy().Store(c => c with { Failsafe = null })).Failsafe.IsUnlisted);
         Assert.False(

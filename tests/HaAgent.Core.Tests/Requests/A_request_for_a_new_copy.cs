@@ -78,7 +78,10 @@ public class A_request_for_a_new_copy
             .Store(c => c with { Members = [.. c.Members.Select(m => m with { Role = "replica" })] })
             .MustDecide<Decision.Wait>(ReasonId.Following);
 
-    /// <summary>In a pause its server may run on. Nothing would be removed of another cluster's data, so nothing is to be stopped for that either.</summary>
+    /// <summary>
+    /// During a pause, a server of another cluster may keep running. Its data would never be removed, so it must not be
+    /// stopped either.
+    /// </summary>
     [Fact]
     public void Is_refused_over_the_data_of_another_cluster() =>
         Assert.Contains(

@@ -15,7 +15,7 @@ public class A_restart_request
     [Theory]
     [InlineData(PostgresRole.Primary, 0, false, true)]
     [InlineData(PostgresRole.Replica, 0, false, false)]
-    [InlineData(null, 150019, false, true)] // the server is 15.18
+    [InlineData(null, 150019, false, true)] // The server version is 15.18.
     [InlineData(null, 150018, false, false)]
     [InlineData(null, 0, true, false)]
     public void Is_for_servers_that_match(PostgresRole? role, int olderThan, bool pending, bool matches)
@@ -75,7 +75,8 @@ public class A_restart_request
     [InlineData(true, StartOutcome.Running, RestartOutcome.Done)]
     [InlineData(true, StartOutcome.StillStarting, RestartOutcome.StillStarting)]
     [InlineData(true, StartOutcome.Failed, RestartOutcome.Failed)]
-    [InlineData(false, StartOutcome.Running, RestartOutcome.Failed)] // what was a primary came back as a replica: the lease was lost
+    // The lease was lost, so the primary came back as a replica.
+    [InlineData(false, StartOutcome.Running, RestartOutcome.Failed)]
     public void Ends_with_the_start(bool startedAsPrimary, StartOutcome outcome, RestartOutcome ended)
     {
         var state = After.Restart(Given.Primary(), requestId: 5, timeout: null);
@@ -139,12 +140,12 @@ public class A_restart_request
                     .Stopped("a")
                     .Paused()
                     .NobodyLeads()
-                    .With(v =>
-                        v with
+                    .With(view =>
+                        view with
                         {
-                            Postgres = v.Postgres with
+                            Postgres = view.Postgres with
                             {
-                                Directory = ((DataDirectory.Initialized)v.Postgres.Directory) with
+                                Directory = ((DataDirectory.Initialized)view.Postgres.Directory) with
                                 {
                                     HasStandbySignal = false,
                                     State = ControlState.ShutDown,
@@ -179,12 +180,12 @@ public class A_restart_request
         var started = Given.Today - TimeSpan.FromDays(1);
         var given = Given
             .Primary()
-            .With(v =>
-                v with
+            .With(view =>
+                view with
                 {
-                    Postgres = v.Postgres with
+                    Postgres = view.Postgres with
                     {
-                        Sql = ((SqlReading.Answered)v.Postgres.Sql) with { PostmasterStartTime = started },
+                        Sql = ((SqlReading.Answered)view.Postgres.Sql) with { PostmasterStartTime = started },
                     },
                 }
             )

@@ -55,7 +55,7 @@ public class A_switchover_request
         Assert.Equal((412, text), (refuse.Code, refuse.Text));
     }
 
-    /// <summary>The pause may have begun after the REST API looked for one.</summary>
+    /// <summary>The pause may have begun after the REST handler checked for it.</summary>
     [Theory]
     [InlineData(true, "b", "Can't schedule switchover in the paused state")]
     [InlineData(false, "", "Switchover is possible only to a specific candidate in a paused state")]
@@ -104,13 +104,13 @@ public class A_switchover_request
         Refused(
             "switchover already in progress",
             Ask("a", "b")
-                .With(v =>
-                    v with
+                .With(view =>
+                    view with
                     {
                         Requests =
                         [
-                            new(1, new OperatorRequest.Switchover(new("a"), new("c")), v.At, Admitted: true),
-                            v.Requests[0] with
+                            new(1, new OperatorRequest.Switchover(new("a"), new("c")), view.At, Admitted: true),
+                            view.Requests[0] with
                             {
                                 Id = 2,
                             },
@@ -123,7 +123,9 @@ public class A_switchover_request
     public void Is_refused_while_another_waits_in_the_store_for_this_node() =>
         Refused("manual failover already in progress", Ask("a", "b").Requested("", "c"));
 
-    /// <summary>In a pause the request that names this node stays until it is primary, and the script may hang.</summary>
+    /// <summary>
+    /// During a pause, the request stays in the DCS until its candidate is primary, and the script may hang.
+    /// </summary>
     [Fact]
     public void Takes_the_place_of_one_whose_candidate_asks_its_pre_promote_script() =>
         Given
@@ -173,7 +175,7 @@ public class A_switchover_request
         );
         var ticket = mailbox.Post(
             new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null)
-        )!; // nothing else is in it
+        )!; // The queue is empty, so this succeeds.
 
         effects.Admit(
             Given.Primary().Store(c => c with { Failover = c.Failover with { Version = new(99) } }),
@@ -187,7 +189,7 @@ public class A_switchover_request
             told.Text,
             StringComparison.Ordinal
         );
-        Assert.Equal([new DcsVersion(99)], store.WrittenOver); // and not over what another member may have put there since
+        Assert.Equal([new DcsVersion(99)], store.WrittenOver); // The write must not replace a newer request.
     }
 
     [Fact]

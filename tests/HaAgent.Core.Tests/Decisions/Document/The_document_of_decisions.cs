@@ -1,12 +1,9 @@
-using System.Globalization;
-using HaAgent.Core.Tests.Decisions.Examples;
-
 namespace HaAgent.Core.Tests.Decisions.Document;
 
-/// <summary>What an operator looks rule ids up in is what the program does.</summary>
-public class The_document_of_decisions
+/// <summary>Checks that docs/decisions.md matches the rules.</summary>
+public class DecisionsDocumentTests
 {
-    /// <summary>Set by <c>./build.sh decisions</c>: write it instead of comparing.</summary>
+    /// <summary><c>./build.sh decisions</c> sets this environment variable to regenerate the document.</summary>
     private const string WriteIt = "HAAGENT_WRITE_DECISIONS";
 
     private static readonly string Repository = FindRepository();
@@ -14,9 +11,8 @@ public class The_document_of_decisions
     [Fact]
     public void Is_what_the_rules_say()
     {
-        CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
         var file = Path.Combine(Repository, "docs/decisions.md");
-        var rendered = new DecisionsDocument(Source(), Every_rule.Examples).Render();
+        var rendered = DecisionsDocument.Render();
         if (Environment.GetEnvironmentVariable(WriteIt) == "1")
         {
             File.WriteAllText(file, rendered);
@@ -24,11 +20,9 @@ public class The_document_of_decisions
 
         Assert.True(
             File.Exists(file) && File.ReadAllText(file) == rendered,
-            "docs/decisions.md is not current: ./build.sh decisions"
+            "docs/decisions.md is outdated: run ./build.sh decisions"
         );
     }
-
-    private static RuleSource Source() => new(Path.Combine(Repository, "src/HaAgent.Core"));
 
     private static string FindRepository()
     {
@@ -36,7 +30,7 @@ public class The_document_of_decisions
         while (!File.Exists(Path.Combine(folder, "HaAgent.sln")))
         {
             folder = Path.GetDirectoryName(folder)
-                ?? throw new InvalidOperationException("The tests run outside of the repository.");
+                ?? throw new InvalidOperationException("The tests are not running inside the repository.");
         }
 
         return folder;

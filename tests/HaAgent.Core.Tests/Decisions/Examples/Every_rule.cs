@@ -4,7 +4,9 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>Walks all tables. A rule that decides no example, and an example that is decided in another way, fail here.</summary>
+/// <summary>
+/// Checks all rules against the examples, and checks the conventions for rule ids, descriptions and methods.
+/// </summary>
 public class Every_rule
 {
     internal static readonly Example[] Examples =
@@ -22,8 +24,8 @@ public class Every_rule
         .. WriteGateExamples.All,
     ];
 
-    /// <summary>Once one of these is read, nothing below it is.</summary>
-    private static readonly string[] Closed =
+    /// <summary>The rule sets whose last rule always returns a decision.</summary>
+    private static readonly string[] ExhaustiveRuleSets =
     [
         "Running job",
         "Shutdown",
@@ -42,9 +44,11 @@ public class Every_rule
 
     public static TheoryData<string> Situations => [.. BySituation.Keys];
 
+    private static IEnumerable<Rule> Rules => Decider.Tables.SelectMany(ruleSet => ruleSet.Rules);
+
     [Theory]
     [MemberData(nameof(Situations))]
-    public void Decides(string situation)
+    public void MakesExpectedDecision(string situation)
     {
         var example = BySituation[situation];
         var decision = Decider.Decide(example.View).Decision;
@@ -52,56 +56,76 @@ public class Every_rule
         Assert.IsType(example.Does, decision is Decision.StartJob start ? start.Job : decision);
     }
 
-    /// <summary>Else the laws, which are tried on these views, say nothing about it.</summary>
+    /// <summary>
+    /// The invariant tests run on random views, so they prove nothing about a rule that no random view reaches.
+    /// </summary>
     [Fact]
-    public void Decides_some_view_that_was_made_up_by_chance() =>
-        Assert.Empty(Winners.All.Except(AnyView.Many.Select(Winners.Of)));
+    public void EveryRuleDecidesSomeRandomView() => Assert.Empty(Winners.All.Except(AnyView.Many.Select(Winners.Of)));
 
     [Fact]
-    public void Has_an_example() => Assert.Empty(Winners.All.Except(Examples.Select(example => example.Rule)));
+    public void EveryRuleHasAnExample() => Assert.Empty(Winners.All.Except(Examples.Select(example => example.Rule)));
 
     [Fact]
-    public void Has_an_id_of_its_own() =>
-        Assert.All(Decider.Tables.SelectMany(table => table.Rules).GroupBy(rule => rule.Id), same =>
-            Assert.Single(same.Distinct())
-        ); // a table may be part of another: then it is the very same rule
-
-    [Fact]
-    public void Stands_in_the_order_of_its_number_among_its_kind() =>
-        Assert.All(Decider.Tables, table =>
-            Assert.All(table.Rules.GroupBy(rule => rule.Id.TrimEnd([.. "0123456789"])), kind =>
-            {
-                var numbers = kind.Select(rule => int.Parse(rule.Id[kind.Key.Length..], CultureInfo.InvariantCulture));
-                Assert.Equal(numbers.Distinct().Order(), numbers);
-            })
-        );
-
-    [Fact]
-    public void That_closes_a_table_always_has_an_answer()
+    public void EveryReasonHasAnExample()
     {
-        Assert.All(Decider.Tables.Where(table => Closed.Contains(table.Name)), table =>
-            Assert.All(AnyView.Many.Where(table.IsReadFor), view => Assert.NotNull(table.Rules[^1].Decide(view)))
-        );
+        // No rule returns the reason for a failed rule. FaultBarrierTests covers it.
+        var reasons = Enum.GetValues<ReasonId>().Except([ReasonId.RuleFailed]);
+        Assert.Equal(reasons, Examples.Select(example => example.Reason).Distinct().Order());
     }
 
     [Fact]
-    public void Gives_one_of_the_reasons_and_no_reason_is_left_over() =>
-        Assert.Equal(
-            Enum.GetValues<ReasonId>().Except([ReasonId.RuleFailed]), // no rule gives it: see FaultBarrierTests
-            Examples.Select(example => example.Reason).Distinct().Order()
-        );
-
-    [Fact]
-    public void Says_why_in_whole_sentences() => Assert.All(Examples, example =>
+    public void EveryReasonHasAMessage()
+    {
+        foreach (var example in Examples)
         {
-            var text = ReasonText.Render(
-                example.View.Self,
-                Decider.Decide(example.View).Decision.Reason,
-                paused: false
-            );
+            var reason = Decider.Decide(example.View).Decision.Reason;
+            var text = ReasonText.Render(example.View.Self, reason, paused: false);
             Assert.NotEqual(example.Reason.ToString(), text);
             Assert.Equal(text.Trim(), text);
             Assert.DoesNotContain("  ", text, StringComparison.Ordinal);
             Assert.DoesNotContain("''", text, StringComparison.Ordinal);
-        });
+        }
+    }
+
+    [Fact]
+    public void IdsAreUnique()
+    {
+        // Rule sets may share a rule, but then it must be the same one.
+        Assert.All(Rules.GroupBy(rule => rule.Id), rules => Assert.Single(rules.Distinct()));
+    }
+
+    [Fact]
+    public void IdsWithSameLetterAscendWithinRuleSet()
+    {
+        foreach (var rules in Decider.Tables.SelectMany(ruleSet => ruleSet.Rules.GroupBy(rule => rule.Id[0])))
+        {
+            var numbers = rules.Select(rule => int.Parse(rule.Id[1..], CultureInfo.InvariantCulture));
+            Assert.Equal(numbers.Distinct().Order(), numbers);
+        }
+    }
+
+    [Fact]
+    public void DescriptionsAreSingleSentences()
+    {
+        const string OneSentence = @"^[A-Z][^.!?|\n]+\.$";
+        Assert.All(Rules, rule => Assert.Matches(OneSentence, rule.Description));
+        Assert.All(Decider.Tables, ruleSet => Assert.Matches(OneSentence, ruleSet.Description));
+    }
+
+    [Fact]
+    public void RuleMethodsAreNamed()
+    {
+        // The compiler gives lambdas and local functions names that contain angle brackets.
+        Assert.All(Rules, rule => Assert.Matches(@"^[A-Z]\w+$", rule.Method.Method.Name));
+    }
+
+    [Fact]
+    public void LastRuleOfExhaustiveRuleSetAlwaysDecides()
+    {
+        foreach (var name in ExhaustiveRuleSets)
+        {
+            var ruleSet = Decider.Tables.Single(candidate => candidate.Name == name);
+            Assert.All(AnyView.Many.Where(ruleSet.IsReadFor), view => Assert.NotNull(ruleSet.Rules[^1].Decide(view)));
+        }
+    }
 }

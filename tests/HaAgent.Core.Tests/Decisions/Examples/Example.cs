@@ -2,14 +2,20 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>One situation, in the operator's words, and what is to be decided in it.</summary>
-/// <param name="Does">The kind of decision; of a started job, the kind of job.</param>
+/// <summary>A situation and the decision that the rules must make in it.</summary>
+/// <param name="Reason">The expected reason.</param>
+/// <param name="Does">The expected decision type, or the job type if a job is started.</param>
+/// <param name="Situation">A description that identifies the example in test results.</param>
+/// <param name="View">The input of the rules.</param>
 internal sealed record Example(ReasonId Reason, Type Does, string Situation, NodeView View)
 {
-    /// <summary>The table and the rule that decide it, e.g. <c>Fencing F10</c>.</summary>
+    /// <summary>The rule set and the rule that decide this example, such as <c>Fencing F10</c>.</summary>
     public string Rule => Winners.Of(View);
 
-    /// <typeparam name="T">A <see cref="Decision"/>, or the kind of job that is started.</typeparam>
+    /// <summary>Creates an example.</summary>
+    /// <typeparam name="T">
+    /// The expected <see cref="Decision"/> type, or the type of the job that is started.
+    /// </typeparam>
     public static Example Of<T>(ReasonId reason, string situation, Given given) =>
         new(reason, typeof(T), situation, given);
 

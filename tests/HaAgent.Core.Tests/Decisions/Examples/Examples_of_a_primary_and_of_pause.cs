@@ -6,7 +6,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>PostgreSQL runs as primary, or the cluster is paused.</summary>
+/// <summary>Rule examples for a running primary and for a paused cluster.</summary>
 internal static class Examples_of_a_primary_and_of_pause
 {
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(5);
@@ -30,64 +30,64 @@ internal static class Examples_of_a_primary_and_of_pause
     [
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "The store is silent and the lease holds: the primary goes on",
+            "The DCS is unavailable and the lease is still valid",
             Given.Primary().WithLease(Moment).StoreSilent()
         ),
         Of<Decision.Wait>(
             ReasonId.MembersAgree,
-            "The store is silent and every member has agreed: the primary goes on",
+            "The DCS is unavailable and all members have acknowledged the primary",
             Given.Primary().Failsafe("a", "b", "c").WithConsent(Moment).StoreSilent()
         ),
         Of<Decision.RaceForLease>(
             ReasonId.NoLeaderPrimary,
-            "The store is back, and the key of a primary that went on by the members' word is gone: it takes it again",
+            "The DCS is back and the leader key of a primary in failsafe mode has expired",
             Due(Given.Primary().Failsafe("a", "b", "c").WithConsent(Moment)).NobodyLeads()
         ),
         Of<Decision.Fence>(
             ReasonId.TimelineBehind,
-            "A restarted agent finds its primary running, nobody leading, and a newer timeline in the history",
+            "A restarted agent finds its primary running, no leader, and a newer timeline in /history",
             Due(Adopted()).NobodyLeads().Store(c => c with { History = [new(new(1), new(1), "", null, null)] })
         ),
         Of<Decision.RaceForLease>(
             ReasonId.NoLeaderPrimary,
-            "A restarted agent finds its primary running and nobody leading: it takes the key",
+            "A restarted agent finds its primary running and no leader",
             Due(Adopted()).NobodyLeads()
         ),
         Of<Decision.Wait>(
             ReasonId.ConfirmAdoption,
-            "A restarted agent's last try to confirm the key had no answer: the next is due in a moment",
+            "A restarted agent's last attempt to confirm the lock got no response",
             Adopted()
         ),
         Of<Decision.ClearFailover>(
             ReasonId.RequestStale,
-            "A switchover was scheduled for a time that is long over",
+            "A scheduled switchover is overdue",
             Scheduled(Given.Primary(), secondsAgo: 60)
         ),
         Of<Decision.BeginScheduledSwitchover>(
             ReasonId.RequestScheduleDue,
-            "The time of a scheduled switchover has come",
+            "A scheduled switchover is due",
             Scheduled(Given.Primary(), secondsAgo: 0)
         ),
         .. Requests(() => Given.Primary(), ""),
         Of<Decision.ClearFailover>(
             ReasonId.RequestNoCandidate,
-            "A switchover was asked for and the candidate is further behind than maximum_lag_on_failover",
+            "The switchover candidate lags by more than maximum_lag_on_failover",
             Given.Primary().Requested("a", "b").Says("b", 0x1000)
         ),
         Of<Decision.ClearFailover>(
             ReasonId.RequestNoCandidate,
-            "A switchover was asked for, and the candidate is on another timeline and does not stream from here",
+            "The switchover candidate is on another timeline and does not stream from the primary",
             Given.Primary().Requested("a", "b").Says("b", Given.Here.Value + 1000, timeline: 7)
         ),
-        Of<Decision.Wait>(ReasonId.Steady, "The leader runs and all is well", Given.Primary()),
+        Of<Decision.Wait>(ReasonId.Steady, "The leader is healthy", Given.Primary()),
         Of<Decision.Wait>(
             ReasonId.Steady,
-            "The leader's PostgreSQL does not answer: it is neither well nor dead, and keeps the key as long as it can be renewed", // S6
+            "The leader's PostgreSQL does not respond, and the lease can still be renewed", // S6
             Given.Primary().NotAnswering()
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.PauseRestartReplica,
-            "After a switchover under pause the old primary starts again as a replica",
+            "During a pause, the old primary is stopped after a switchover",
             Given
                 .Stopped("a")
                 .Paused()
@@ -111,17 +111,13 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.PauseReleaseNotRunning,
-            "Under pause the leader's server is down: the key is given up",
+            "During a pause, the leader's server is stopped",
             Given.Stopped("a").Paused().WithLease(TimeSpan.Zero)
         ),
-        Of<Decision.Wait>(
-            ReasonId.PauseNotRunning,
-            "Under pause a server that is down stays down",
-            Given.Stopped().Paused()
-        ),
+        Of<Decision.Wait>(ReasonId.PauseNotRunning, "During a pause, a replica is stopped", Given.Stopped().Paused()),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "Under pause the store is silent: a primary runs on, whatever became of its lease",
+            "During a pause, the DCS is unavailable and the primary's lease has expired",
             Given
                 .Primary()
                 .Paused()
@@ -131,14 +127,14 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.ClearFailover>(
             ReasonId.RequestNeedsCandidateInPause,
-            "Under pause a switchover to nobody in particular was asked for",
+            "During a pause, a switchover request names no candidate",
             Given.Primary().Paused().Requested("a", "")
         ),
-        .. Requests(() => Given.Primary().Paused(), ", under pause"),
-        Of<Decision.Wait>(ReasonId.Steady, "Under pause the leader keeps its lock", Given.Primary().Paused()),
+        .. Requests(() => Given.Primary().Paused(), ", during a pause"),
+        Of<Decision.Wait>(ReasonId.Steady, "During a pause, the leader is healthy", Given.Primary().Paused()),
         Of<Decision.RaceForLease>(
             ReasonId.NoLeaderPrimary,
-            "Under pause a primary takes the key that nobody holds",
+            "During a pause, a primary finds the lock free",
             Given
                 .Primary()
                 .Paused()
@@ -148,7 +144,7 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.Wait>(
             ReasonId.PausePrimaryWithoutLease,
-            "Under pause a primary was just refused the key that nobody holds: it tries again in a moment",
+            "During a pause, a primary has just failed to acquire the free lock",
             Given
                 .Primary()
                 .Paused()
@@ -158,17 +154,17 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.Wait>(
             ReasonId.PausePrimaryWithoutLease,
-            "Under pause a second primary runs on without the lock",
+            "During a pause, a second primary runs without the lock",
             Given.Primary().Paused().LeadBy("b")
         ),
         Of<Decision.ReserveTimeline>(
             ReasonId.TimelineReserved,
-            "Under pause the requested candidate holds the key, and the store does not know yet which number its timeline will have", // S7
+            "During a pause, the requested candidate holds the lock and has not reserved a timeline", // S7
             Given.Replica().Paused().Requested("", "b").LeadBy("b").WithLease(TimeSpan.Zero).Polled()
         ),
         Of<JobSpec.Promote>(
             ReasonId.PromoteWonTheLease,
-            "Under pause the requested candidate holds the key, and a timeline is reserved: it is promoted",
+            "During a pause, the requested candidate holds the lock and has reserved a timeline",
             Given
                 .Replica()
                 .Paused()
@@ -180,17 +176,17 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.ClearFailover>(
             ReasonId.PrePromoteRefused,
-            "Under pause the pre_promote script of the requested candidate has refused: the request is at its end",
+            "During a pause, the requested candidate's pre_promote script has failed",
             Candidate().State(s => s.With(new() { Promotion = PromotionStep.Refused }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.PrePromoteCalledOff,
-            "Under pause the pre_promote script of the requested candidate was called off: the key is given back",
+            "During a pause, the requested candidate's pre_promote script was canceled",
             Candidate().State(s => s.With(new() { Promotion = PromotionStep.CalledOff }))
         ),
         Of<Decision.Wait>(
             ReasonId.TooLateToBegin,
-            "Under pause the requested candidate's lease has no time left for a promotion",
+            "During a pause, the requested candidate's lease is too short for a promotion",
             Candidate()
                 .Polled()
                 .WithLease(TimeSpan.FromSeconds(25))
@@ -198,12 +194,12 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<JobSpec.PrePromote>(
             ReasonId.PrePromoteAsked,
-            "Under pause the requested candidate holds the key and there is a pre_promote script: it is asked first",
+            "During a pause, the requested candidate holds the lock and has a pre_promote script",
             Candidate().Polled()
         ),
         Of<Decision.Wait>(
             ReasonId.PauseWaitingToPromote,
-            "Under pause the requested candidate's promotion was issued and is not seen yet",
+            "During a pause, the requested candidate's promotion is in progress",
             Given
                 .Replica()
                 .Paused()
@@ -214,22 +210,22 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.PauseReleaseNotPrimary,
-            "Under pause the key is held over a replica that nobody asked to take over",
+            "During a pause, a replica that was not requested holds the lock",
             Given.Replica().Paused().LeadBy("b").WithLease(TimeSpan.Zero)
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "Under pause the key ran out before the old primary was stopped for a switchover: its candidate asks the others first, for that one may run on",
+            "During a pause, the lock expired before the old primary was stopped for a switchover",
             Given.Replica().Paused().Requested("a", "b").Loss()
         ),
         Of<Decision.RaceForLease>(
             ReasonId.RequestedCandidate,
-            "Under pause the old leader let go for the requested candidate: it takes the key",
+            "During a pause, the old leader has released the lock for the requested candidate",
             Given.Replica().Paused().Requested("a", "b").NobodyLeads()
         ),
         Of<Decision.Wait>(
             ReasonId.HeldBack,
-            "Under pause the requested candidate was just refused the key: it tries again in a moment",
+            "During a pause, the requested candidate has just failed to acquire the lock",
             Given
                 .Replica()
                 .Paused()
@@ -239,12 +235,12 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.Wait>(
             ReasonId.PauseReplica,
-            "Under pause nobody leads: a replica stays a replica",
+            "During a pause, a replica sees no leader",
             Given.Replica().Paused().NobodyLeads()
         ),
     ];
 
-    /// <summary>A request as the leader sees it, which pause does not change.</summary>
+    /// <summary>Examples of switchover requests, which the leader handles in the same way during a pause.</summary>
     private static Example[] Requests(Func<Given> leader, string where)
     {
         return
@@ -252,53 +248,53 @@ internal static class Examples_of_a_primary_and_of_pause
             Of<Decision.Wait>(ReasonId.RequestAwaitsSchedule, "A switchover is scheduled" + where, Scheduled(leader())),
             Of<Decision.ClearFailover>(
                 ReasonId.RequestNamesOtherLeader,
-                "A switchover away from another node was asked for" + where,
+                "A switchover request names another leader" + where,
                 leader().Requested("c", "b")
             ),
             Of<Decision.ClearFailover>(
                 ReasonId.RequestNamesSelf,
-                "A failover to the leader itself was asked for" + where,
+                "A failover request names the leader as the candidate" + where,
                 leader().Requested("", "a")
             ),
             Of<Decision.ClearFailover>(
                 ReasonId.SwitchoverTriedAlready,
-                "A switchover was tried and nobody could take over" + where,
+                "A switchover has already been attempted and failed" + where,
                 leader().Requested("a", "b").State(s => s.With(new() { RequestTried = new(99) }))
             ),
             Of<Decision.Wait>(
                 ReasonId.SwitchoverCheckPeers,
-                "A switchover was asked for and the candidate's answer is awaited" + where,
+                "The poll of the switchover candidate is in progress" + where,
                 leader().Requested("a", "b").State(s => s.With(new() { AskingSince = Given.Now }))
             ),
             Of<Decision.AskPeers>(
                 ReasonId.SwitchoverCheckPeers,
-                "A switchover was asked for: the candidate is asked whether it can" + where,
+                "The switchover candidate has not been polled yet" + where,
                 leader().Requested("a", "b")
             ),
             Of<Decision.ClearFailover>(
                 ReasonId.RequestNoCandidate,
-                "A switchover was asked for and the candidate does not answer" + where,
+                "The switchover candidate does not respond" + where,
                 leader().Requested("a", "b").SaysNothing("b")
             ),
             Of<Decision.AskPeers>(
                 ReasonId.SwitchoverAwaitsStreams,
-                "A switchover was asked for right after a restart, and a moment ago no candidate streamed yet" + where,
+                "Right after a restart, an outdated probe shows no streaming switchover candidate" + where,
                 JustStarted(leader())
-                    .With(v =>
-                        v with
+                    .With(view =>
+                        view with
                         {
-                            Postgres = v.Postgres with { Sql = v.Sql()! with { AskedAt = v.At - Moment } },
+                            Postgres = view.Postgres with { Sql = view.Sql()! with { AskedAt = view.At - Moment } },
                         }
                     )
             ),
             Of<Decision.Wait>(
                 ReasonId.SwitchoverAwaitsStreams,
-                "A switchover was asked for right after a restart: no candidate streams yet" + where,
+                "Right after a restart, no switchover candidate streams yet" + where,
                 JustStarted(leader())
             ),
             Of<JobSpec.StopForHandOver>(
                 ReasonId.HandingOver,
-                "A switchover was asked for and the candidate can take over" + where,
+                "The switchover candidate can take over" + where,
                 leader().Requested("a", "b").Says("b", Given.Here.Value)
             ),
         ];
@@ -307,10 +303,10 @@ internal static class Examples_of_a_primary_and_of_pause
             leader
                 .Requested("a", "b")
                 .Says("b", Given.Here.Value)
-                .With(v =>
-                    v with
+                .With(view =>
+                    view with
                     {
-                        Postgres = v.Postgres with { Process = new ServerProcess.Running(4712, v.At - Moment) },
+                        Postgres = view.Postgres with { Process = new ServerProcess.Running(4712, view.At - Moment) },
                     }
                 );
     }

@@ -8,7 +8,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>PostgreSQL runs in recovery: it follows, or it may take over.</summary>
+/// <summary>Rule examples for a server in recovery: promotion, replication and the election.</summary>
 internal static class Examples_of_a_replica
 {
     private static readonly ulong Here = Given.Here.Value;
@@ -32,18 +32,18 @@ internal static class Examples_of_a_replica
             .State(s => s.With(new() { SlotsToCopy = ["reports"] }));
 
     private static Given ReadAgain(Given given, Instant at) =>
-        given.With(v => v with { Postgres = v.Postgres with { Sql = v.Sql()! with { AskedAt = at } } });
+        given.With(view => view with { Postgres = view.Postgres with { Sql = view.Sql()! with { AskedAt = at } } });
 
     public static readonly Example[] All =
     [
         Of<Decision.Wait>(
             ReasonId.PromoteStillRunning,
-            "The promotion was issued and is not seen yet: it is not issued twice",
+            "The promotion is in progress",
             Winner().State(s => s.With(new() { PromoteIssued = true, LocalRole = LocalRole.Primary }))
         ),
         Of<Decision.ClearFailover>(
             ReasonId.PrePromoteRefused,
-            "The pre_promote script has refused, and the request that named this replica is still there",
+            "The pre_promote script has failed, and the request still names this replica",
             Winner()
                 .AskingBeforeAPromotion()
                 .Requested("a", "b")
@@ -51,130 +51,126 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.PrePromoteRefused,
-            "The pre_promote script has refused: the key is given up for another to try",
+            "The pre_promote script has failed",
             Winner().AskingBeforeAPromotion().State(s => s.With(new() { Promotion = PromotionStep.Refused }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.NotAllowed,
-            "The key is held by a node that became nofailover meanwhile: it is given up",
+            "The lock holder has since been tagged nofailover",
             Winner().Tags(t => t with { NoFailover = true })
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.UnsupportedSettings,
-            "The key is held by a node of a cluster that asks for a promise it cannot keep",
+            "The lock holder has an unsupported setting that could lose commits",
             Winner().Settings(s => s with { Unsupported = [Unsupported] })
         ),
         Of<Decision.ReserveTimeline>(
             ReasonId.TimelineReserved,
-            "The key is held, and the store does not know yet which number the new timeline will have", // S7
+            "The lock holder has not reserved a timeline", // S7
             Winner()
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.PromoteFailed,
-            "The promotion failed: the key is given up for another to try",
+            "The promotion has failed",
             Winner().State(s => s.With(new() { Promotion = PromotionStep.Failed }))
         ),
         Of<Decision.Wait>(
             ReasonId.PromoteAwaitsCheckpointer,
-            "The key is held, and clients of this node would not wait for a standby yet: the mode was switched on a moment ago", // S4
+            "Synchronous mode has just been turned on, and the lock holder's commits would not wait for a standby yet", // S4
             Winner().WithReservedTimeline().Synchronous(quorum: 1, "b", "c")
         ),
         Of<Decision.Wait>(
             ReasonId.TooLateToBegin,
-            "The key is held, and the lease has no time left for a promotion: it waits for the renewal",
+            "The lock holder's lease is too short for a promotion",
             Winner()
                 .WithLease(TimeSpan.FromSeconds(25))
                 .State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) }))
         ),
         Of<JobSpec.PrePromote>(
             ReasonId.PrePromoteAsked,
-            "The key is held and there is a pre_promote script: it is asked first",
+            "The lock holder has a pre_promote script",
             Winner().AskingBeforeAPromotion()
         ),
         Of<JobSpec.Promote>(
             ReasonId.PromoteWonTheLease,
-            "The key is held and confirmed, and a timeline is reserved: the replica is promoted", // S3
+            "The lock holder has reserved a timeline", // S3
             Winner().WithReservedTimeline()
         ),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "The store is silent: a replica does nothing", // S3, S6
+            "The DCS is unavailable to a replica", // S3, S6
             Given.Replica().StoreSilent()
         ),
         Of<Decision.Wait>(
             ReasonId.AwaitingHandOver,
-            "A switchover names this replica: it is ready, and begins no job, not even a comparison that is due",
+            "A switchover names this replica while its divergence check is due",
             Diverging(RewindState.CheckDue).Requested("a", "b")
         ),
         Of<JobSpec.Compare>(
             ReasonId.RewindCheckDue,
-            "A running replica has reason to compare its history with the leader's",
+            "A running replica's divergence check is due",
             Diverging(RewindState.CheckDue)
         ),
-        Of<JobSpec.Stop>(
-            ReasonId.RewindNeeded,
-            "A running replica's history has diverged: it stops to be rewound",
-            Diverging(RewindState.Needed)
-        ),
+        Of<JobSpec.Stop>(ReasonId.RewindNeeded, "A running replica has diverged", Diverging(RewindState.Needed)),
         Of<JobSpec.Stop>(
             ReasonId.RewindFailedDiscard,
-            "A running replica could not be rewound and may be made anew: it stops for it",
+            "pg_rewind has failed for a running replica, and the settings allow removing its data",
             Diverging(RewindState.Failed).Settings(s => s with { RemoveDataDirectoryOnRewindFailure = true })
         ),
         Of<Decision.Wait>(
             ReasonId.DivergedAndLeft,
-            "A replica has left the leader's history, and nothing may be done about it unasked",
+            "A replica has diverged, and the settings allow no repair",
             Given.Replica().State(s => s.With(new() { Rewind = RewindState.Failed, HasTwinTimeline = true }))
         ),
         Of<Decision.Wait>(
             ReasonId.RewindNeeded,
-            "A replica has left the leader's history, and its last repair failed a moment ago",
+            "A replica has diverged, and its repair has just failed",
             Diverging(RewindState.Needed).State(s => s.With(new() { RepairFailedAt = Given.Now }))
         ),
         Of<JobSpec.CopySlots>(
             ReasonId.LogicalSlotsMissing,
-            "The leader has a logical slot that this replica is to have too: it stops for a moment to get a copy",
+            "The replica lacks a permanent logical slot of the leader",
             LackingASlot()
         ),
         Of<Decision.Wait>(
             ReasonId.AwaitsSyncRelease,
-            "A synchronous standby is to stop for a copy of a slot: first commits must wait for another",
+            "A synchronous standby must stop to copy a logical slot",
             LackingASlot().Synchronous(0, "b").State(s => s.With(new() { LeavingSince = Given.Now }))
         ),
         Of<Decision.Wait>(
             ReasonId.FollowingNobody,
-            "A replica tagged nostream follows nobody",
+            "The replica is tagged nostream",
             Given.Replica().Tags(t => t with { NoStream = true })
         ),
         Of<Decision.Wait>(ReasonId.Following, "A replica follows its leader", Given.Replica()),
         Of<Decision.Wait>(
             ReasonId.RewindNeeded,
-            "Nobody leads, and this replica's history has left the cluster's",
+            "There is no leader, and this replica has diverged",
             Given.Replica().Loss().State(s => s.With(new() { Rewind = RewindState.Needed }))
         ),
         Of<Decision.Wait>(
             ReasonId.NotAllowed,
-            "Nobody leads, and this replica is tagged nofailover",
+            "There is no leader, and this replica is tagged nofailover",
             Given.Replica().Loss().Tags(t => t with { NoFailover = true })
         ),
         Of<Decision.Wait>(
             ReasonId.UnsupportedSettings,
-            "Nobody leads, and the cluster asks for a promise that this node cannot keep",
+            "There is no leader, and this replica has an unsupported setting that could lose commits",
             Given.Replica().Loss().Settings(s => s with { Unsupported = [Unsupported] })
         ),
         Of<Decision.Wait>(
             ReasonId.WatchdogUnusable,
-            "Nobody leads, and this replica's host has no watchdog device, which the operator requires",
+            "There is no leader, and this replica lacks the required watchdog device",
             Given.Replica().Loss().WithoutWatchdog()
         ),
         Of<Decision.Wait>(
             ReasonId.PositionUnknown,
-            "Nobody leads, and this replica does not know how far it is", // S6
+            "There is no leader, and this replica's WAL position is unknown", // S6
             Given.Replica().Running(inRecovery: true, position: 0).Loss()
         ),
         Of<Decision.Wait>(
             ReasonId.PrimaryStillWrites,
-            "The leader's key has expired, WAL still arrives from it, and primary_race_backoff asks for patience",
+            "The lock has expired, WAL still arrives, and primary_race_backoff is set",
             Given
                 .Replica()
                 .Loss()
@@ -183,57 +179,57 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.HasPromised,
-            "Nobody holds the key, and this replica has promised a leader without the store to lead nowhere",
+            "There is no leader, and this replica has made a failsafe promise",
             Given.Replica().Loss().HavingPromised(TimeSpan.FromSeconds(5))
         ),
         Of<Decision.Wait>(
             ReasonId.NotInFailsafe,
-            "Nobody holds the key, and the last leader may go on by the word of members that this replica is not among",
+            "There is no leader, and this replica is not listed in /failsafe",
             Given.Replica().Loss().State(s => s.With(new() { IsUnlisted = true }))
         ),
         Of<Decision.Wait>(
             ReasonId.HeldBack,
-            "Nobody leads, and this replica gave the key up a moment ago",
+            "There is no leader, and this replica has just released the lock",
             Given.Replica().Loss().State(s => s.With(new() { HoldBackUntil = Given.Now + TimeSpan.FromSeconds(1) }))
         ),
         Of<Decision.Wait>(
             ReasonId.HeldBack,
-            "Nobody leads, and the store refused this replica the key a moment ago",
+            "There is no leader, and this replica has just failed to acquire the lock",
             Given.Replica().Loss().State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromMilliseconds(1) }))
         ),
         Of<Decision.RaceForLease>(
             ReasonId.RequestedCandidate,
-            "The old leader handed over to this replica",
+            "The old leader has released the lock for this replica",
             Given.Replica().Requested("a", "b").NobodyLeads()
         ),
         Of<Decision.RaceForLease>(
             ReasonId.RequestedCandidate,
-            "The leader is lost, and an operator asked for a failover to this replica: it asks nobody",
+            "The leader is lost, and a manual failover names this replica",
             Given.Replica().Requested("", "b").Loss()
         ),
         Of<Decision.AskPeers>(
             ReasonId.EarlyExpiryAsk,
-            "The lease ended sooner than it should: the old leader is asked whether it lives", // S1
+            "The lease expired early, and the old leader has not been polled", // S1
             Given.Replica().Loss(early: true)
         ),
         Of<Decision.Wait>(
             ReasonId.EarlyExpiryAsk,
-            "The lease ended sooner than it should and the old leader's answer is awaited", // S1
+            "The lease expired early, and the poll of the old leader is in progress", // S1
             Given.Replica().Loss(early: true).State(s => s.With(new() { AskingSince = Given.Now }))
         ),
         Of<Decision.Wait>(
             ReasonId.LagTooLarge,
-            "Nobody leads, and this replica is too far behind the leader's last word",
+            "There is no leader, and this replica lags too far behind the last leader",
             Given.Replica().Running(inRecovery: true, Here - 1048577).Loss()
         ),
         Of<Decision.Wait>(
             ReasonId.LagTooLarge,
-            "Nobody leads, an operator asked for a failover to another replica, and this one is too far behind to take its place",
+            "There is no leader, a manual failover names another replica, and this one lags too much",
             Given.Replica().Running(inRecovery: true, Here - 1048577).Loss().Requested("", "c")
         ),
         Of<Decision.Wait>(
             ReasonId.TimelineBehind,
-            "Nobody leads, check_timeline is on, and this replica's timeline is behind the cluster's",
+            "There is no leader, check_timeline is on, and this replica is on an old timeline",
             Given
                 .Replica()
                 .Loss()
@@ -242,19 +238,19 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "Nobody leads: the others are asked how far they are",
+            "There is no leader, and the other members have not been polled",
             Given.Replica().Loss()
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "Nobody leads, and what the others said is from before the loss: they are asked again",
+            "There is no leader, and the poll results predate the loss of the leader",
             ReadAgain(Given.Replica().Loss().Says("a", Here).Says("c", Here), at: AfterTheLoss)
                 .State(s => s.With(new() { Loss = s.Store.Loss! with { At = AfterTheLoss } }))
-                .With(v => v with { At = AfterTheLoss })
+                .With(view => view with { At = AfterTheLoss })
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "Nobody leads, and this replica's own position was read before the loss: it is not compared with the others'",
+            "There is no leader, and the local position was read before the loss of the leader",
             ReadAgain(
                 Given.Replica().Loss().SaysNothing("a").Says("c", Here),
                 at: Given.Now - TimeSpan.FromMilliseconds(1)
@@ -262,17 +258,17 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "The leader's lease ran out under a switchover to this replica: nobody handed over to it, so it asks like any other",
+            "The lock expired during a switchover to this replica",
             Given.Replica().Requested("a", "b").Loss()
         ),
         Of<Decision.Wait>(
             ReasonId.RacePeersAsked,
-            "Nobody leads, and the others' answers are awaited",
+            "There is no leader, and a poll is in progress",
             Given.Replica().Loss().SaysNothing("a").State(s => s.With(new() { AskingSince = Given.Now }))
         ),
         Of<Decision.Wait>(
             ReasonId.GivenAwayAhead,
-            "The old leader handed over at a position that this replica does not have, and another member, which may have it, does not answer",
+            "The old leader released the lock at an LSN that this replica lacks, and another member is unreachable",
             Given
                 .Replica("c")
                 .Running(inRecovery: true, Here - 1)
@@ -282,12 +278,12 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.CandidateShouldLead,
-            "The old leader let go for another replica, and that one answers",
+            "The old leader released the lock for another replica, which responds",
             Given.Replica("c").Requested("a", "b").Loss(byExpiry: false).SaysNothing("a").Says("b", Here)
         ),
         Of<Decision.Wait>(
             ReasonId.CandidateShouldLead,
-            "This node was asked to hand over to whoever can, is a replica by now, and somebody can",
+            "This node was asked to step down, is now a replica, and another member can take over",
             Given
                 .Replica("a")
                 .Requested("a", "")
@@ -298,42 +294,42 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.AnotherIsAlive,
-            "Nobody leads, and a primary says that it is alive", // S1
+            "There is no leader, and a member reports that it is a primary", // S1
             Given.Replica().Loss().Says("a", 0x1000, inRecovery: false).Says("c", Here)
         ),
         Of<Decision.Wait>(
             ReasonId.AnotherIsAhead,
-            "Nobody leads, and another replica is a single byte ahead",
+            "There is no leader, and another replica is one byte ahead",
             Given.Replica().Loss().SaysNothing("a").Says("c", Here + 1)
         ),
         Of<Decision.Wait>(
             ReasonId.NotSynchronous,
-            "Nobody leads, each commit is with the synchronous standby, and this replica is another one", // S4
+            "There is no leader, and this replica is not the synchronous standby", // S4
             Given.Replica().Synchronous(quorum: 0, "c").Loss().SaysNothing("a").SaysNothing("c")
         ),
         Of<Decision.Wait>(
             ReasonId.NotSynchronous,
-            "The old leader handed over to this replica, which is no synchronous standby any more", // S4
+            "The old leader released the lock for this replica, which is no longer synchronous", // S4
             Given.Replica().Synchronous(quorum: 0, "c").Requested("a", "b").NobodyLeads()
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "Nobody leads, and only a replica that is no synchronous standby is ahead of the one that is",
+            "There is no leader, and only an asynchronous replica is ahead of this synchronous standby",
             Given.Replica().Synchronous(quorum: 0, "b").Loss().SaysNothing("a").Says("c", Here + 1)
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "The last leader of a synchronous cluster is back as a replica, and ahead by what was acknowledged to nobody",
+            "The last leader of a synchronous cluster is back as a replica, with additional unacknowledged WAL",
             Given.Replica().Synchronous(quorum: 0, "b").Loss().Says("a", Here + 1).SaysNothing("c")
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "A switchover named this replica, each commit is with one of two standbys, and nobody knows whether this one has the last", // S4
+            "A switchover in quorum mode names this replica, which has not polled the other standby", // S4
             Given.Replica().Synchronous(quorum: 1, "b", "c").Requested("a", "b").NobodyLeads()
         ),
         Of<Decision.Wait>(
             ReasonId.QuorumNotReached,
-            "The last leader that wrote /sync is back, another has begun a timeline since, and only one member tells how far it is", // S4
+            "The leader that wrote /sync is back, a newer timeline exists, and only one member responds", // S4
             Given
                 .Replica("a")
                 .Synchronous(quorum: 2, "b", "c")
@@ -345,57 +341,57 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.QuorumNotReached,
-            "Nobody leads, each commit is with one of two standbys, and the other one does not answer", // S4
+            "There is no leader in quorum mode, and the other standby is unreachable", // S4
             Given.Replica().Synchronous(quorum: 1, "b", "c").Loss().SaysNothing("a").SaysNothing("c")
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "Nobody leads, each commit is with one of two standbys, and the other one is not ahead of this one",
+            "There is no leader in quorum mode, and the other standby is not ahead",
             Given.Replica().Synchronous(quorum: 1, "b", "c").Loss().SaysNothing("a").Says("c", Here)
         ),
         Of<Decision.Wait>(
             ReasonId.AnotherReplays,
-            "Nobody leads, replay is paused here, and another replica is as far and replays",
+            "There is no leader, local replay is paused, and a replica at the same LSN is replaying",
             Given.Replica().ReplayPaused().Loss().SaysNothing("a").Says("c", Here)
         ),
         Of<Decision.Wait>(
             ReasonId.AnotherHasPriority,
-            "Nobody leads, and another replica is as far and has a higher priority",
+            "There is no leader, and a replica at the same LSN has a higher priority",
             Given.Replica().Loss().SaysNothing("a").Says("c", Here, tags: t => t with { FailoverPriority = 2 })
         ),
         Of<Decision.Wait>(
             ReasonId.AnotherIsUnheard,
-            "Nobody leads, and another replica is alive but cannot be asked, for TLS between the two fails",
+            "There is no leader, and another replica cannot be polled because of a TLS error",
             Given.Replica().Loss().SaysNothing("a").SaysNothing("c", PeerSilence.TlsFailed)
         ),
         Of<Decision.Wait>(
             ReasonId.AnotherIsUnheard,
-            "Nobody has led since this agent was started, and another member is alive but cannot be asked",
+            "There has been no leader since the agent started, and a member cannot be polled because of a TLS error",
             Given.Replica().NobodyLeads().SaysNothing("a", PeerSilence.TlsFailed).SaysNothing("c")
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "Nobody leads, and nobody is ahead of this replica",
+            "There is no leader, and no member is ahead of this replica",
             Given.Replica().Loss().SaysNothing("a").Says("c", Here)
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "Nobody leads, and the only replica that is ahead of this one is tagged nofailover",
+            "There is no leader, and the only replica that is ahead is tagged nofailover",
             Given.Replica().Loss().SaysNothing("a").Says("c", Here + 1, tags: t => t with { NoFailover = true })
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "Nobody leads, nobody else answers, and this replica is just as far behind as maximum_lag_on_failover allows",
+            "There is no leader, no member responds, and this replica lags by exactly maximum_lag_on_failover",
             Given.Replica().Running(inRecovery: true, Here - 1048576).Loss().SaysNothing("a").SaysNothing("c")
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "The old leader let go for another replica, and that one does not answer",
+            "The old leader released the lock for another replica, which is unreachable",
             Given.Replica("c").Requested("a", "b").Loss(byExpiry: false).SaysNothing("a").SaysNothing("b")
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "The lease ended sooner than it should, and the old leader does not answer",
+            "The lease expired early, and the old leader is unreachable",
             Given.Replica().Loss(early: true).SaysNothing("a").Says("c", Here)
         ),
     ];

@@ -5,7 +5,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>PostgreSQL is stopped, or up and not to be asked yet.</summary>
+/// <summary>Rule examples for a server that is stopped, starting up, or not responding.</summary>
 internal static class Examples_of_a_server_that_is_not_up
 {
     private static readonly DataDirectory.Initialized Crashed = new(
@@ -28,7 +28,7 @@ internal static class Examples_of_a_server_that_is_not_up
     private static Given WithRewind(RewindState state) =>
         Given.Stopped().Settings(s => s with { UsePgRewind = true }).State(s => s.With(new() { Rewind = state }));
 
-    /// <summary>A leader whose recovery after a crash has taken all of primary_start_timeout.</summary>
+    /// <summary>A leader whose crash recovery has reached <c>primary_start_timeout</c>.</summary>
     private static Given StartingTooLong() =>
         Given
             .Primary()
@@ -40,12 +40,12 @@ internal static class Examples_of_a_server_that_is_not_up
     [
         Of<Decision.ReleaseLease>(
             ReasonId.StartFailedAsLeader,
-            "The leader's server did not start: the key is given up",
+            "The leader's server has failed to start",
             CrashedLeader().State(s => s.With(new() { StartFailed = new(Given.Now, true, "no space left") }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.StartFailedAsLeader,
-            "The key was won over a replica's data, and the server did not even start read-only",
+            "The lock holder's standby has failed to start",
             Given
                 .Stopped()
                 .LeadBy("b")
@@ -54,7 +54,7 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.PrePromoteCalledOff,
-            "The server died while the pre_promote script was asked: another is to have the key",
+            "The server died while the pre_promote script was running",
             Given
                 .Stopped()
                 .LeadBy("b")
@@ -63,7 +63,7 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.PromoteFailed,
-            "PostgreSQL ended while it was promoted: the key is given up for another to try, and a replica is started after it",
+            "The server exited during its promotion",
             Given
                 .Stopped()
                 .LeadBy("b")
@@ -72,75 +72,75 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.AskPeers>(
             ReasonId.CrashYield,
-            "The leader's server crashed and primary_start_timeout is 0: the others are asked",
+            "The primary has crashed, primary_start_timeout is 0, and the candidates have not been polled",
             CrashedLeaderToldToYield()
         ),
         Of<Decision.Wait>(
             ReasonId.CrashYield,
-            "The leader's server crashed, it is to yield, and the others' answers are awaited",
+            "The primary has crashed, primary_start_timeout is 0, and a poll is in progress",
             CrashedLeaderToldToYield().State(s => s.With(new() { AskingSince = Given.Now }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.CrashYield,
-            "The leader's server crashed, it is to yield, and somebody can take over",
+            "The primary has crashed, primary_start_timeout is 0, and a candidate can take over",
             CrashedLeaderToldToYield().Says("b", Given.Here.Value).SaysNothing("c")
         ),
         Of<Decision.Wait>(
             ReasonId.TooLateToBegin,
-            "The leader's server crashed, and its lease has no time left for a start: it waits for the renewal",
+            "The primary has crashed, and the lease is too short for a start",
             CrashedLeader()
                 .WithLease(TimeSpan.FromSeconds(25))
                 .State(s => s.With(new() { RenewAt = Given.Now + TimeSpan.FromSeconds(1) }))
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.CrashRestart,
-            "The leader's server crashed: it starts again as primary within its lease",
+            "The primary has crashed, and the lease is valid",
             CrashedLeader().Polled()
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.CrashRestart,
-            "The leader's server crashed, it is to yield, and nobody can take over: it starts again",
+            "The primary has crashed, primary_start_timeout is 0, and no candidate can take over",
             CrashedLeaderToldToYield().SaysNothing("b").SaysNothing("c")
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReadOnly,
-            "The key is held over a replica's data: the server starts read-only first, and is promoted later",
+            "The lock holder's server is a stopped standby",
             Given.Stopped().LeadBy("b").WithLease(TimeSpan.Zero)
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAfterSilence,
-            "Fenced while the store was silent: the server serves reads again",
+            "The primary was fenced during a DCS outage that still lasts",
             Given.Stopped("a").StoreSilent().State(s => s.With(new() { FencedInSilence = true }))
         ),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "The server is down and the store silent: nobody knows whom to follow", // S6
+            "A replica is stopped, and the DCS is unavailable", // S6
             Given.Stopped().StoreSilent()
         ),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "An old primary crashed, its lease is over and the store is silent: it does not start as primary", // S3
+            "A former primary has crashed, its lease has expired, and the DCS is unavailable", // S3
             Given.Stopped("a").Directory(Crashed).StoreSilent()
         ),
         Of<Decision.Wait>(
             ReasonId.RewindAwaitsCheckpoint,
-            "A diverged server waits for the new leader's checkpoint before it is rewound",
+            "A server has diverged, and the new leader has not completed its checkpoint",
             WithRewind(RewindState.Needed)
                 .Store(c => c with { Members = [Given.Member("a", "primary") with { CheckpointAfterPromote = false }] })
         ),
         Of<JobSpec.Rewind>(
             ReasonId.RewindNeeded,
-            "A diverged server is rewound from the running primary",
+            "A server has diverged, and the leader is a running primary",
             WithRewind(RewindState.Needed)
         ),
         Of<JobSpec.Discard>(
             ReasonId.RewindFailedDiscard,
-            "pg_rewind failed and the operator allowed to make such a replica anew",
+            "pg_rewind has failed, and the settings allow removing the data directory",
             WithRewind(RewindState.Failed).Settings(s => s with { RemoveDataDirectoryOnRewindFailure = true })
         ),
         Of<JobSpec.Discard>(
             ReasonId.DivergedDiscard,
-            "A diverged server may not be rewound and the operator allowed to make it anew",
+            "A server has diverged, and the settings allow only removing the data directory",
             Given
                 .Stopped()
                 .Settings(s => s with { RemoveDataDirectoryOnDivergedTimelines = true })
@@ -148,24 +148,24 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.Wait>(
             ReasonId.RewindNeeded,
-            "A diverged server waits for its leader to run as primary", // S5
+            "A server has diverged, and the leader is not a primary yet", // S5
             WithRewind(RewindState.Needed).Store(c => c with { Members = [Given.Member("a", "replica")] })
         ),
         Of<JobSpec.Rewind>(
             ReasonId.RewindNeeded,
-            "An old primary that crashed meets a newer timeline: it is rewound before it serves anything",
+            "A former primary has crashed, and the leader is on a newer timeline",
             WithRewind(RewindState.CheckDue)
                 .Directory(Crashed)
                 .Store(c => c with { Members = [Given.Member("a", "primary") with { Timeline = new(2) }] })
         ),
         Of<JobSpec.Compare>(
             ReasonId.RewindCheckDue,
-            "An old primary that stopped cleanly is compared with the leader before it follows",
+            "A former primary has shut down cleanly, and its divergence check is due",
             WithRewind(RewindState.CheckDue).Directory(Crashed with { State = ControlState.ShutDown })
         ),
         Of<JobSpec.Compare>(
             ReasonId.RewindCheckDue,
-            "An old primary crashed on a timeline with the number of the leader's: the two are compared before it starts",
+            "A former primary has crashed on a timeline with the same ID as the leader's",
             Given
                 .Stopped()
                 .Directory(Crashed)
@@ -174,37 +174,37 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.Wait>(
             ReasonId.RewindCheckDue,
-            "An old primary waits a moment for a leader that is just being promoted",
+            "A divergence check is due, and the leader is still being promoted",
             WithRewind(RewindState.CheckDue).Store(c => c with { Members = [Given.Member("a", "replica")] })
         ),
         Of<Decision.Wait>(
             ReasonId.StartFailedBackOff,
-            "The last start failed a moment ago: the next waits a cycle",
+            "The last start has just failed",
             Given.Stopped().State(s => s.With(new() { StartFailed = new(Given.Now, false, "port in use") }))
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
-            "The server is down and another leads: it starts as its replica",
+            "A replica is stopped, and another member leads",
             Given.Stopped()
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
-            "An old primary crashed and nobody leads: it starts as a replica, from which it may race for the key", // S3
+            "A former primary has crashed, and there is no leader", // S3
             Given.Stopped("a").Directory(Crashed).NobodyLeads()
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
-            "An old primary crashed and another leads: where it may be neither rewound nor made anew, it starts without a comparison",
+            "A former primary has crashed, another member leads, and the settings allow no repair",
             Given.Stopped().Directory(Crashed).State(s => s.With(new() { Rewind = RewindState.CheckDue }))
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
-            "A diverged server may be neither rewound nor made anew: it starts and serves reads", // S5
+            "A server has diverged, and the settings allow no repair", // S5
             Given.Stopped().State(s => s.With(new() { Rewind = RewindState.Needed }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.LeaderStartsAsStandby,
-            "The leader key was put here by hand, and the server still starts up as a standby: the key is given back",
+            "The leader key was written by hand while the server is starting up as a standby",
             Given
                 .Replica()
                 .LeadBy("b")
@@ -214,27 +214,27 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.AskPeers>(
             ReasonId.StartTimedOut,
-            "The leader's recovery takes longer than primary_start_timeout: the others are asked",
+            "The leader's recovery has timed out, and the candidates have not been polled",
             StartingTooLong()
         ),
         Of<Decision.Wait>(
             ReasonId.StartTimedOut,
-            "The leader's recovery takes too long and the others' answers are awaited",
+            "The leader's recovery has timed out, and a poll is in progress",
             StartingTooLong().State(s => s.With(new() { AskingSince = Given.Now }))
         ),
         Of<Decision.Fence>(
             ReasonId.StartTimedOut,
-            "The leader's recovery takes too long and somebody can take over",
+            "The leader's recovery has timed out, and a candidate can take over",
             StartingTooLong().Says("b", Given.Here.Value).SaysNothing("c")
         ),
         Of<Decision.Wait>(
             ReasonId.StartTimedOutNobodyElse,
-            "The leader's recovery takes too long and nobody else can take over: it goes on",
+            "The leader's recovery has timed out, and no candidate can take over",
             StartingTooLong().SaysNothing("b").SaysNothing("c")
         ),
         Of<Decision.Wait>(
             ReasonId.StartingAsPrimary,
-            "The leader's server recovers from a crash within primary_start_timeout",
+            "The leader's recovery is within primary_start_timeout",
             Given
                 .Primary()
                 .StartingUp()
@@ -242,32 +242,28 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<JobSpec.Compare>(
             ReasonId.RewindCheckDue,
-            "A replica takes no connections for long: perhaps it lacks WAL that its leader never had",
+            "A replica is still starting up, and its divergence check is due",
             Diverging(RewindState.CheckDue)
         ),
         Of<JobSpec.Stop>(
             ReasonId.RewindNeeded,
-            "A replica that does not come up has left the leader's history: it stops to be rewound",
+            "A replica that is starting up has diverged",
             Diverging(RewindState.Needed)
         ),
         Of<JobSpec.Stop>(
             ReasonId.RewindFailedDiscard,
-            "A replica that does not come up could not be rewound and may be made anew: it stops for it",
+            "pg_rewind has failed for a replica that is starting up, and the settings allow removing its data",
             Diverging(RewindState.Failed).Settings(s => s with { RemoveDataDirectoryOnRewindFailure = true })
         ),
-        Of<Decision.Wait>(
-            ReasonId.StartingAsReplica,
-            "A replica starts and takes no connections yet",
-            Given.Replica().StartingUp()
-        ),
+        Of<Decision.Wait>(ReasonId.StartingAsReplica, "A replica is starting up", Given.Replica().StartingUp()),
         Of<Decision.Wait>(
             ReasonId.PauseReplica,
-            "Under pause a replica starts and takes no connections yet",
+            "During a pause, a replica is starting up",
             Given.Replica().Paused().StartingUp()
         ),
         Of<Decision.Wait>(
             ReasonId.StateNotKnown,
-            "A replica's server runs and does not answer: it is neither well nor dead", // S6
+            "A replica is running but does not respond", // S6
             Given.Replica().NotAnswering()
         ),
     ];

@@ -6,7 +6,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary><c>standby_cluster</c> is set: the remote primary is 10.9.9.9:5432.</summary>
+/// <summary>Rule examples for a standby cluster whose remote primary is 10.9.9.9:5432.</summary>
 internal static class Examples_of_a_standby_cluster
 {
     private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).OfStandbyCluster();
@@ -37,12 +37,12 @@ internal static class Examples_of_a_standby_cluster
     [
         Of<JobSpec.BaseBackup>(
             ReasonId.CloneFromRemote,
-            "This node has won the right to create a standby cluster: it copies the remote primary",
+            "This node holds the initialize key of a new standby cluster",
             Founder(BootstrapStep.Making)
         ),
         Of<JobSpec.BaseBackup>(
             ReasonId.CloneFromRemote,
-            "No member of a standby cluster is left to copy from: the remote primary is copied again",
+            "The data directory is empty, and the standby cluster has had no leader for a long time",
             Given
                 .EmptyDirectory()
                 .OfStandbyCluster()
@@ -59,12 +59,12 @@ internal static class Examples_of_a_standby_cluster
         ),
         Of<JobSpec.StopForDemotion>(
             ReasonId.NoPrimaryInStandbyCluster,
-            "The cluster is to follow another one from now on, and this is its primary",
+            "The cluster of this primary has been configured as a standby cluster",
             Given.Primary().OfStandbyCluster()
         ),
         Of<JobSpec.ReceiveRest>(
             ReasonId.RemoteMayHaveMore,
-            "An operator has ended the standby cluster: its leader is to be promoted, and the former remote primary may have stopped with commits that have not come yet",
+            "The standby cluster is being promoted, and its former remote primary may have more WAL",
             Given
                 .Replica("a")
                 .WithLease(TimeSpan.Zero)
@@ -73,59 +73,59 @@ internal static class Examples_of_a_standby_cluster
         ),
         Of<Decision.CancelJob>(
             ReasonId.PromotionCheckCancelsJob,
-            "promote-cluster asks for the check for missing commits while a timeline comparison is running",
+            "promote-cluster requests the check for missing commits while a timeline comparison is running",
             Leader()
                 .Job(new JobSpec.Compare(new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432")))
                 .Asked(new OperatorRequest.CheckPromotion())
         ),
         Of<JobSpec.Compare>(
             ReasonId.RewindCheckDue,
-            "The old primary is down, and is to follow the remote one: first their histories are compared",
+            "The former primary is stopped, and has not been compared with the remote primary",
             MayRewind(StoppedLeader(), RewindState.CheckDue)
         ),
         Of<JobSpec.Rewind>(
             ReasonId.RewindNeeded,
-            "The remote primary has gone on without the last writes of this cluster: the old primary is rewound from it",
+            "The former primary has diverged from the remote primary",
             MayRewind(StoppedLeader(), RewindState.Needed)
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsStandbyLeader,
-            "The standby leader's server is down: it starts as a standby, and keeps the key",
+            "The standby leader's server is stopped",
             StoppedLeader()
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
-            "Nobody leads a standby cluster, and a server of it is down: it starts, and follows the remote primary",
+            "The standby cluster has no leader, and this server is stopped",
             Given.Stopped().OfStandbyCluster().NobodyLeads()
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.LeaderStartsAsStandby,
-            "The standby leader's server has not come up within primary_start_timeout: another may lead",
+            "The standby leader's server has not started within primary_start_timeout",
             Leader().StartingUp().State(s => s.With(new() { StartingSince = Given.Now - TimeSpan.FromMinutes(5) }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.RewindNeeded,
-            "The standby leader has left the remote primary's history: another may lead while it is repaired",
+            "The standby leader has diverged from the remote primary",
             MayRewind(Leader(), RewindState.Needed)
         ),
         Of<JobSpec.Stop>(
             ReasonId.RewindNeeded,
-            "Nobody leads a standby cluster, and this server has left the remote primary's history: it stops to be rewound",
+            "The standby cluster has no leader, and this server has diverged from the remote primary",
             MayRewind(Given.Replica().OfStandbyCluster().Loss(), RewindState.Needed)
         ),
         Of<JobSpec.Compare>(
             ReasonId.RewindCheckDue,
-            "The standby leader does not get to stream: its history is compared with the remote primary's",
+            "The standby leader's divergence check is due",
             MayRewind(Leader(), RewindState.CheckDue)
         ),
         Of<Decision.ClearFailover>(
             ReasonId.RequestNamesSelf,
-            "A switchover of a standby cluster names the one who leads it already",
+            "A switchover names the standby leader as the candidate",
             Leader().Requested("a", "a")
         ),
         Of<Decision.BeginScheduledSwitchover>(
             ReasonId.RequestScheduleDue,
-            "The time of a scheduled switchover of a standby cluster has come",
+            "A scheduled switchover of a standby cluster is due",
             Scheduled(0)
         ),
         Of<Decision.Wait>(
@@ -135,22 +135,22 @@ internal static class Examples_of_a_standby_cluster
         ),
         Of<Decision.AskPeers>(
             ReasonId.SwitchoverCheckPeers,
-            "A switchover of a standby cluster was asked for: the candidates are asked first",
+            "The switchover candidate of a standby cluster has not been polled yet",
             Leader().Requested("a", "b")
         ),
         Of<Decision.ClearFailover>(
             ReasonId.RequestNoCandidate,
-            "A switchover of a standby cluster was asked for, and the candidate is far behind",
+            "The switchover candidate of a standby cluster lags too much",
             Leader().Requested("a", "b").Says("b", 0x1000)
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.StandbyHandsOver,
-            "A switchover of a standby cluster: the key is given away, and nothing is stopped",
+            "The switchover candidate of a standby cluster can take over",
             Leader().Requested("a", "b").Says("b", Given.Here.Value)
         ),
         Of<Decision.RaceForLease>(
             ReasonId.RequestedCandidate,
-            "The standby leader has given the key away for this replica, and has received more since",
+            "The standby leader has released the lock for this replica, and has received more WAL since",
             Given
                 .Replica()
                 .OfStandbyCluster()
@@ -160,7 +160,7 @@ internal static class Examples_of_a_standby_cluster
         ),
         Of<Decision.RaceForLease>(
             ReasonId.Healthiest,
-            "The standby leader has given the key away for anybody: who is not far behind takes it",
+            "The standby leader has released the lock without naming a candidate",
             Given.Replica().OfStandbyCluster().Requested("a", "").Loss(byExpiry: false)
         ),
         Of<Decision.Wait>(ReasonId.LeadsStandbyCluster, "The standby leader follows the remote primary", Leader()),

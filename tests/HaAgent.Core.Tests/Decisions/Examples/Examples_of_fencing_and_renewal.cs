@@ -5,10 +5,10 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>Fence and lease: read before anything else, in every turn.</summary>
+/// <summary>Rule examples for fencing and for the renewal of the lease.</summary>
 internal static class Examples_of_fencing_and_renewal
 {
-    /// <summary>As a restarted agent finds it: whose the key is must be asked first.</summary>
+    /// <summary>A primary that a restarted agent has found running, and whose lock is not confirmed yet.</summary>
     private static Given Adopted() =>
         Given
             .Primary()
@@ -21,32 +21,32 @@ internal static class Examples_of_fencing_and_renewal
     [
         Of<Decision.Wait>(
             ReasonId.FencingUnderWay,
-            "A ladder is at work on the server: nothing else touches it",
+            "Fencing is in progress",
             Given.Primary().State(s => s.With(new() { Fencing = true })).LeadBy("b")
         ),
         Of<Decision.Fence>(
             ReasonId.GuardFired,
-            "The agent was frozen past its deadline: its guard has fired, and the renewal it just got counts for nothing",
+            "The lease guard has fired, although the lease has just been renewed",
             Given.Primary().Guard(g => g with { Fired = true })
         ),
         Of<Decision.Fence>(
             ReasonId.AdoptionNotConfirmed,
-            "A restarted agent could not confirm the key of the primary it found by the deadline",
+            "A restarted agent could not confirm the lock of its running primary by the deadline",
             Given.Primary().StoreSilent().WithAuthority(new NodeAuthority.Provisional(Given.Now))
         ),
         Of<Decision.Fence>(
             ReasonId.AnotherLeads,
-            "Another node holds the key while this server is writable",
+            "Another member holds the lock while this server is writable",
             Given.Primary().LeadBy("b")
         ),
         Of<Decision.Fence>(
             ReasonId.AnotherLeads,
-            "Another node holds the key, and the PostgreSQL that was primary here does not answer",
+            "Another member holds the lock, and the former primary does not respond",
             Given.Primary().NotAnswering().LeadBy("c")
         ),
         Of<Decision.Fence>(
             ReasonId.AnotherLeads,
-            "Another node holds the key while this replica is being promoted: it may become writable at any moment",
+            "Another member holds the lock while this replica is being promoted",
             Given
                 .Replica()
                 .WithLease(TimeSpan.Zero)
@@ -54,32 +54,32 @@ internal static class Examples_of_fencing_and_renewal
         ),
         Of<Decision.Fence>(
             ReasonId.AnotherLeads,
-            "A restarted agent finds its primary running, and another node holds the key",
+            "A restarted agent finds its primary running, and another member holds the lock",
             Adopted().LeadBy("b")
         ),
         Of<Decision.Fence>(
             ReasonId.LeaderKeyGone,
-            "The key that this primary relies on is gone from the store",
+            "The primary's leader key is missing from the DCS",
             Given.Primary().NobodyLeads()
         ),
         Of<Decision.Fence>(
             ReasonId.AuthorityRanOut,
-            "The lease ran out by the own clock, whatever the store says",
+            "The lease has expired on the local clock, although the DCS still shows the key",
             Given.Primary().WithLease(TimeSpan.FromSeconds(30))
         ),
         Of<Decision.Fence>(
             ReasonId.AuthorityRanOut,
-            "The lease ran out and PostgreSQL does not answer: it may still accept writes", // S6
+            "The lease has expired, and PostgreSQL does not respond", // S6
             Given.Primary().NotAnswering().WithLease(TimeSpan.FromSeconds(30))
         ),
         Of<Decision.Fence>(
             ReasonId.AuthorityNearlyRanOut,
-            "No renewal was confirmed and an orderly stop must begin now to end in time",
+            "The lease is about to expire",
             Given.Primary().WithLease(TimeSpan.FromSeconds(24))
         ),
         Of<Decision.Fence>(
             ReasonId.AuthorityNearlyRanOut,
-            "An orderly stop must begin now, in the middle of a switchover: no job puts it off",
+            "The lease is about to expire while a switchover job is running",
             Given
                 .Primary()
                 .WithLease(TimeSpan.FromSeconds(24))
@@ -87,27 +87,27 @@ internal static class Examples_of_fencing_and_renewal
         ),
         Of<Decision.Fence>(
             ReasonId.NoGuard,
-            "The primary's guard has been dead for twenty seconds and no other could be started",
+            "The primary's lease guard has been missing for 20 seconds",
             Given.Primary().Guard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(20) })
         ),
         Of<Decision.Fence>(
             ReasonId.WatchdogUnusable,
-            "The operator requires a watchdog device, and the primary's host has none any more",
+            "The primary's host has lost the required watchdog device",
             Given.Primary().WithoutWatchdog()
         ),
         Of<Decision.Fence>(
             ReasonId.HasPromised,
-            "Somebody has promoted this PostgreSQL by hand, and this node has promised a leader without the store to lead nowhere",
+            "This server was promoted by hand while a failsafe promise is active",
             Adopted().StoreSilent().HavingPromised(Moment)
         ),
         Of<Decision.Fence>(
             ReasonId.NotInFailsafe,
-            "A restarted agent finds its primary running, and the last leader may go on by the word of others",
+            "A restarted agent finds its primary running, and this node is not listed in /failsafe",
             Adopted().NobodyLeads().State(s => s.With(new() { IsUnlisted = true }))
         ),
         Of<Decision.AskConsent>(
             ReasonId.MembersAsked,
-            "Half of the time is over in which the lease could have been renewed: the members are asked, beside the renewal that is under way",
+            "Half of the time for a renewal has passed, and the renewal is still pending",
             Given
                 .Primary()
                 .Failsafe("a", "b", "c")
@@ -117,17 +117,17 @@ internal static class Examples_of_fencing_and_renewal
         ),
         Of<Decision.AskConsent>(
             ReasonId.MembersAsked,
-            "A primary goes on by the members' word: it is asked for again with each cycle",
+            "The primary runs in failsafe mode, and the acknowledgements are one loop_wait old",
             Given.Primary().Failsafe("a", "b", "c").WithConsent(TimeSpan.FromSeconds(10)).StoreSilent()
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.HasPromised,
-            "The leader key came to this node after it had promised to lead nowhere",
+            "This node got the leader key after making a failsafe promise",
             Given.Replica().LeadBy("b").HavingPromised(Moment)
         ),
         Of<Decision.Wait>(
             ReasonId.LeaseRequestUnderWay,
-            "A renewal is under way: the next waits for its answer, however due it is",
+            "A renewal is due, and the previous one is still pending",
             Given
                 .Primary()
                 .WithLease(TimeSpan.FromSeconds(12))
@@ -135,42 +135,42 @@ internal static class Examples_of_fencing_and_renewal
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.GuardFired,
-            "The guard has ended the server and the key is still in this node's name: others may have it",
+            "The lease guard has terminated the server, and the leader key still names this node",
             Given.Stopped("a").LeadBy("a").Guard(g => g with { Fired = true, NothingRuns = true })
         ),
         Of<Decision.RenewLease>(
             ReasonId.ConfirmAdoption,
-            "A restarted agent found its primary running and its own name in the key",
+            "A restarted agent finds its primary running and its name in the leader key",
             Adopted()
         ),
         Of<Decision.RenewLease>(
             ReasonId.ConfirmAdoption,
-            "A restarted agent found its primary running and the store is silent: it goes on trying to confirm the key",
+            "A restarted agent finds its primary running, and the DCS is unavailable",
             Adopted().StoreSilent()
         ),
         Of<Decision.RenewLease>(
             ReasonId.StoreSilent,
-            "The store is silent and a renewal is due: it is tried all the same",
+            "A renewal is due, and the DCS is unavailable",
             Given.Primary().WithLease(TimeSpan.FromSeconds(12)).StoreSilent()
         ),
         Of<Decision.RenewLease>(
             ReasonId.RenewalDue,
-            "A leader's renewal is due",
+            "A renewal is due",
             Given.Primary().WithLease(TimeSpan.FromSeconds(10))
         ),
         Of<Decision.RenewLease>(
             ReasonId.RenewalDue,
-            "A leader's renewal is due and a switchover was asked for: the renewal comes first",
+            "A renewal is due, and a switchover has been requested",
             Given.Primary().WithLease(TimeSpan.FromSeconds(10)).Requested("a", "b")
         ),
         Of<Decision.RenewLease>(
             ReasonId.RenewalDue,
-            "A leader's renewal is due and its PostgreSQL does not answer: the key is kept", // S6
+            "A renewal is due, and PostgreSQL does not respond", // S6
             Given.Primary().NotAnswering().WithLease(TimeSpan.FromSeconds(10))
         ),
         Of<Decision.RenewLease>(
             ReasonId.RenewalDue,
-            "A renewal is due while the pre_promote script is asked: it does not wait for the answer", // S2
+            "A renewal is due while the pre_promote script is running", // S2
             Given
                 .Replica()
                 .LeadBy("b")
@@ -179,7 +179,7 @@ internal static class Examples_of_fencing_and_renewal
         ),
         Of<Decision.RenewLease>(
             ReasonId.RenewalDue,
-            "Under pause a leader's renewal is due",
+            "During a pause, a renewal is due",
             Given.Primary().Paused().WithLease(TimeSpan.FromSeconds(10))
         ),
     ];

@@ -6,7 +6,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>An operator waits for an answer, or a job is at work.</summary>
+/// <summary>Rule examples for REST requests and for running jobs.</summary>
 internal static class Examples_of_requests_and_jobs
 {
     private static readonly JobSpec.Rewind Rewind = new(new(new("a"), "postgres://a:5432/postgres"));
@@ -18,12 +18,12 @@ internal static class Examples_of_requests_and_jobs
     [
         Of<Decision.Admit>(
             ReasonId.RequestAdmitted,
-            "An operator asks to read the local configuration again, while the store is silent",
+            "A reload is requested while the DCS is unavailable",
             Given.Replica().StoreSilent().Asked(new OperatorRequest.Reload())
         ),
         Of<Decision.Admit>(
             ReasonId.PromiseAdmitted,
-            "A leader without the store asks a replica to lead nowhere for a while, and the store is silent here too",
+            "A failsafe request reaches a replica that cannot reach the DCS either",
             Given
                 .Replica()
                 .Failsafe("a", "b", "c")
@@ -32,7 +32,7 @@ internal static class Examples_of_requests_and_jobs
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "A leader without the store asks a node that runs as primary",
+            "A failsafe request reaches a primary",
             Given
                 .Primary()
                 .Failsafe("a", "b", "c")
@@ -40,17 +40,17 @@ internal static class Examples_of_requests_and_jobs
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator withdraws a scheduled restart where none is scheduled",
+            "A scheduled restart is canceled, but none exists",
             Given.Replica().Asked(new OperatorRequest.CancelRestart())
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator schedules a restart under pause",
+            "A restart is scheduled during a pause",
             Given.Replica().Paused().Asked(new OperatorRequest.ScheduleRestart(Tonight))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator schedules a restart where one is scheduled",
+            "A restart is scheduled, but one already exists",
             Given
                 .Replica()
                 .State(s => s.With(new() { ScheduledRestart = Tonight }))
@@ -58,42 +58,42 @@ internal static class Examples_of_requests_and_jobs
         ),
         Of<Decision.Admit>(
             ReasonId.RequestAdmitted,
-            "An operator schedules a restart while the store is silent",
+            "A restart is scheduled while the DCS is unavailable",
             Given.Replica().StoreSilent().Asked(new OperatorRequest.ScheduleRestart(Tonight))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks for a switchover while the store is silent",
+            "A switchover is requested while the DCS is unavailable",
             Given.Replica().StoreSilent().Asked(new OperatorRequest.Switchover(new("a"), new("b")))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks for a new copy while nobody leads",
-            Given.Replica().NobodyLeads().Asked(new OperatorRequest.Reinitialize(false, false))
+            "A reinitialization is requested while there is no leader",
+            Given.Replica().NobodyLeads().Asked(new OperatorRequest.Reinitialize(Force: false, FromLeader: false))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks the leader to make its copy anew",
-            Given.Primary().Asked(new OperatorRequest.Reinitialize(true, false))
+            "A reinitialization of the leader is requested",
+            Given.Primary().Asked(new OperatorRequest.Reinitialize(Force: true, FromLeader: false))
         ),
         Of<Decision.CancelJob>(
             ReasonId.ReinitCancelsJob,
-            "An operator insists on a new copy while one is being made",
-            Given.EmptyDirectory().Job(Copy).Asked(new OperatorRequest.Reinitialize(Force: true, false))
+            "A forced reinitialization is requested during a base backup",
+            Given.EmptyDirectory().Job(Copy).Asked(new OperatorRequest.Reinitialize(Force: true, FromLeader: false))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator insists on a new copy during a rewind, which is not called off",
-            Given.Stopped().Job(Rewind).Asked(new OperatorRequest.Reinitialize(Force: true, false))
+            "A forced reinitialization is requested during pg_rewind, which cannot be canceled",
+            Given.Stopped().Job(Rewind).Asked(new OperatorRequest.Reinitialize(Force: true, FromLeader: false))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks for a restart where a parameter waits for it, and none does",
+            "A restart is requested only if one is pending, and none is",
             Given.Replica().Asked(new OperatorRequest.Restart(new(null, 0, Pending: true), null))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks for a restart of a paused primary without the key",
+            "During a pause, a restart of a primary without the lock is requested",
             Given
                 .Primary()
                 .Paused()
@@ -103,7 +103,7 @@ internal static class Examples_of_requests_and_jobs
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks for a restart of a server that cannot be started as it is",
+            "A restart is requested, but the data directory is invalid",
             Given
                 .Stopped()
                 .Directory(new DataDirectory.Foreign("no control file"))
@@ -111,60 +111,60 @@ internal static class Examples_of_requests_and_jobs
         ),
         Of<Decision.Admit>(
             ReasonId.RequestAdmitted,
-            "An operator asks for a restart of the leader",
+            "A restart of the leader is requested",
             Given.Primary().Asked(new OperatorRequest.Restart(default, null))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks for a switchover to c while the leader hands over to b",
+            "A switchover to c is requested during a switchover to b",
             Given
                 .Primary()
-                .Job(new JobSpec.StopForHandOver(new("b"), false, false, default))
+                .Job(new JobSpec.StopForHandOver(new("b"), ForShutdown: false, Manual: false, Request: default))
                 .Asked(new OperatorRequest.Switchover(new("a"), new("c")))
         ),
         Of<Decision.Refuse>(
             ReasonId.RequestRefused,
-            "An operator asks for a switchover away from a node that does not lead",
+            "A switchover request names a leader that does not hold the lock",
             Given.Primary().Asked(new OperatorRequest.Switchover(new("c"), new("b")))
         ),
         Of<Decision.AskPeers>(
             ReasonId.RequestCheckPeers,
-            "An operator asks for a switchover to a member that has not been asked yet whether it can",
+            "A switchover request names a candidate that has not been polled",
             Given.Primary().Asked(new OperatorRequest.Switchover(new("a"), new("b")))
         ),
         Of<Decision.Admit>(
             ReasonId.RequestAdmitted,
-            "An operator asks for a switchover to a member that has just said that it is well",
+            "A switchover request names a candidate that has just responded",
             Given.Primary().Says("b", Given.Here.Value).Asked(new OperatorRequest.Switchover(new("a"), new("b")))
         ),
         Of<Decision.AnswerPermit>(
             ReasonId.PermitGranted,
-            "A rewind asks leave to change the data directory and the leader is the running primary of this cluster",
+            "pg_rewind requests permission, and the leader is the running primary of this cluster",
             Given.Stopped().Job(Rewind, PermitKind.RewindDataDirectory)
         ),
         Of<Decision.AnswerPermit>(
             ReasonId.PermitRefused,
-            "A rewind asks leave to change the data directory and nobody leads any more",
+            "pg_rewind requests permission, and there is no leader",
             Given.Stopped().NobodyLeads().Job(Rewind, PermitKind.RewindDataDirectory)
         ),
         Of<Decision.CancelJob>(
             ReasonId.EndCancelJob,
-            "The agent is told to end during a base backup, which can be made again",
+            "The agent is asked to exit during a base backup",
             Given.EmptyDirectory().State(s => s.With(new() { ShutdownRequested = true })).Job(Copy)
         ),
         Of<Decision.CancelJob>(
             ReasonId.ComparisonPointless,
-            "The leader is lost while a replica compares its history with it: the replica may have to lead",
+            "The leader is lost during a timeline comparison",
             Given.Replica().Loss().Job(new JobSpec.Compare(new(new("a"), "postgres://10.0.0.1:5432/a")))
         ),
         Of<Decision.CancelJob>(
             ReasonId.PrePromoteCalledOff,
-            "PostgreSQL dies while the pre_promote script is asked: the key is not kept for its answer",
+            "PostgreSQL dies while the pre_promote script is running",
             Given.Stopped().LeadBy("b").WithLease(TimeSpan.Zero).Job(new JobSpec.PrePromote(["ask"], default, default))
         ),
         Of<Decision.CancelJob>(
             ReasonId.BootstrappedByAnother,
-            "This node makes a new cluster, and a node that has data leads meanwhile: the new one is given up",
+            "Another member becomes the leader while this node is bootstrapping",
             Given
                 .EmptyDirectory()
                 .State(s => s.With(new() { Operation = new Bootstrap().At(BootstrapStep.Making) }))
@@ -172,12 +172,12 @@ internal static class Examples_of_requests_and_jobs
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.LeaderUnderRepair,
-            "The leader key is put here by hand while the data directory is being rewound: it is given back",
+            "The leader key is written by hand while pg_rewind is running",
             Given.Stopped().WithLease(TimeSpan.Zero).LeadBy("b").Job(Rewind)
         ),
         Of<Decision.Wait>(
             ReasonId.JobRunning,
-            "The agent is told to end during a rewind, which is left to finish: half of it is worse than none",
+            "The agent is asked to exit during pg_rewind, which must not be interrupted",
             Given.Stopped().State(s => s.With(new() { ShutdownRequested = true })).Job(Rewind)
         ),
     ];

@@ -6,74 +6,74 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>A restart or a new copy was asked for and admitted.</summary>
+/// <summary>Rule examples for restarts and reinitializations that have been admitted.</summary>
 internal static class Examples_of_restarts_and_new_copies
 {
     public static readonly Example[] All =
     [
         Of<Decision.EndSchedule>(
             ReasonId.ScheduledRestartDropped,
-            "A restart was scheduled for a time that is long over",
+            "A scheduled restart is overdue",
             Scheduled(Given.Replica(), secondsAgo: 60)
         ),
         Of<Decision.EndSchedule>(
             ReasonId.ScheduledRestartDue,
-            "The time of a scheduled restart has come",
+            "A scheduled restart is due",
             Scheduled(Given.Primary(), secondsAgo: 1)
         ),
         Of<Decision.Wait>(
             ReasonId.AwaitsSyncRelease,
-            "A restart of a synchronous standby was admitted: the primary is to choose another first",
+            "A restart of a synchronous standby has been admitted",
             Restarting(Given.Replica().Synchronous(quorum: 0, "b"), asPrimary: false, stopped: false)
                 .State(s => s.With(new() { LeavingSince = Given.Now }))
         ),
         Of<JobSpec.StopForRestart>(
             ReasonId.RestartBegins,
-            "A restart of the leader was admitted",
+            "A restart of the leader has been admitted",
             Restarting(Given.Primary(), asPrimary: true, stopped: false)
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.RestartStarts,
-            "Under pause the leader was stopped for a restart",
+            "During a pause, the leader has been stopped for a restart",
             Restarting(DownUnderPause(TimeSpan.Zero), asPrimary: true).Polled()
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.RestartStarts,
-            "Under pause the leader was stopped for a restart, and no guard runs: a pause needs none",
+            "During a pause, the leader has been stopped for a restart, and no lease guard is running",
             Restarting(DownUnderPause(TimeSpan.Zero), asPrimary: true)
                 .Polled()
                 .Guard(g => g with { MissingSince = Given.Now - TimeSpan.FromMinutes(1) })
         ),
         Of<Decision.Wait>(
             ReasonId.TooLateToBegin,
-            "Under pause the leader was stopped for a restart, and its lease is about to end",
+            "During a pause, the leader has been stopped for a restart, and its lease is about to expire",
             Restarting(DownUnderPause(TimeSpan.FromSeconds(27)), asPrimary: true)
                 .State(s => s.With(new() { StoreRequest = StoreRequest.None }))
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.RestartStarts,
-            "Under pause a replica was stopped for a restart",
+            "During a pause, a replica has been stopped for a restart",
             Restarting(Given.Stopped().Paused(), asPrimary: false)
         ),
         Of<JobSpec.Stop>(
             ReasonId.ReinitBegins,
-            "A new copy of a running replica was asked for",
+            "A reinitialization has been admitted, and the replica is running",
             Copying(Given.Replica())
         ),
         Of<JobSpec.Discard>(
             ReasonId.ReinitDiscards,
-            "A new copy was asked for and the server is stopped",
+            "A reinitialization has been admitted, and the replica is stopped",
             Copying(Given.Stopped())
         ),
         Of<Decision.Wait>(
             ReasonId.ReinitAwaitsLeader,
-            "A new copy was asked for, and a has the key and is no primary yet",
+            "A reinitialization has been admitted, and the leader is not a primary yet",
             Copying(Given.Stopped())
                 .Store(c => c with { Members = [.. c.Members.Select(m => m with { Role = "replica" })] })
         ),
         Of<JobSpec.BaseBackup>(
             ReasonId.CloneFromLeader,
-            "A new copy was asked for and the directory is empty, under pause",
+            "During a pause, a reinitialization has removed the data directory",
             Copying(Given.EmptyDirectory().Paused())
         ),
     ];

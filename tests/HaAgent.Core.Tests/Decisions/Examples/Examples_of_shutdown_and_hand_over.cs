@@ -7,7 +7,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>The agent was told to end, or an old primary is down for a hand-over.</summary>
+/// <summary>Rule examples for the shutdown of the agent and for the handover after the primary has stopped.</summary>
 internal static class Examples_of_shutdown_and_hand_over
 {
     private static readonly Lsn Final = new(0x5000100);
@@ -15,19 +15,11 @@ internal static class Examples_of_shutdown_and_hand_over
 
     private static readonly Example[] Ending =
     [
-        Of<Decision.Exit>(
-            ReasonId.EndPaused,
-            "Told to end under pause: everything is left as it is",
-            Told(Given.Primary().Paused())
-        ),
-        Of<JobSpec.StopForHandOver>(
-            ReasonId.EndStopPrimary,
-            "Told to end as leader: PostgreSQL stops so that another can take over with everything",
-            Told(Given.Primary())
-        ),
+        Of<Decision.Exit>(ReasonId.EndPaused, "The agent is exiting during a pause", Told(Given.Primary().Paused())),
+        Of<JobSpec.StopForHandOver>(ReasonId.EndStopPrimary, "The leader's agent is exiting", Told(Given.Primary())),
         Of<Decision.ReleaseLease>(
             ReasonId.EndRelease,
-            "Told to end right after the key was won, before the promotion: the key is given up first, the stop may take long",
+            "The agent is exiting after acquiring the lock and before the promotion",
             Told(
                 Given
                     .Replica()
@@ -36,26 +28,26 @@ internal static class Examples_of_shutdown_and_hand_over
                     .State(s => s.With(new() { LocalRole = LocalRole.Replica }))
             )
         ),
-        Of<JobSpec.Stop>(ReasonId.EndStopReplica, "Told to end as replica: PostgreSQL stops", Told(Given.Replica())),
+        Of<JobSpec.Stop>(ReasonId.EndStopReplica, "A replica's agent is exiting", Told(Given.Replica())),
         Of<Decision.Wait>(
             ReasonId.AwaitsSyncRelease,
-            "Told to end as synchronous standby: the primary is to choose another first, or its clients would wait",
+            "A synchronous standby's agent is exiting",
             Told(Given.Replica().Synchronous(quorum: 0, "b")).State(s => s.With(new() { LeavingSince = Given.Now }))
         ),
         Of<JobSpec.Stop>(
             ReasonId.EndStopReplica,
-            "Told to end as synchronous standby, and the primary did not react for two cycles",
+            "A synchronous standby's agent is exiting, and the primary has not reacted for two cycles",
             Told(Given.Replica().Synchronous(quorum: 0, "b"))
                 .State(s => s.With(new() { LeavingSince = Given.Now - TimeSpan.FromSeconds(20) }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.EndRelease,
-            "Told to end right after the key was won over a server that is down: the key is given up",
+            "The agent is exiting and holds the lock with a stopped server",
             Told(Given.Stopped().LeadBy("b").WithLease(TimeSpan.Zero))
         ),
         Of<Decision.DeleteInitialize>(
             ReasonId.ClaimVoid,
-            "Told to end during the bootstrap of the cluster: the claim is given back for others to try",
+            "The agent is exiting during a bootstrap",
             Told(
                 Given
                     .EmptyDirectory()
@@ -66,18 +58,18 @@ internal static class Examples_of_shutdown_and_hand_over
         ),
         Of<Decision.Wait>(
             ReasonId.HandOverAwaitExit,
-            "Told to end, the key lost, and the postmaster lingers: its end is waited for",
+            "The agent is exiting, the lock is lost, and the postmaster has not exited yet",
             Told(HandingOver(Given.Primary()).WithAuthority(new NodeAuthority.None()))
         ),
-        Of<Decision.Exit>(ReasonId.End, "Told to end and all is down: the process ends", Told(Given.Stopped())),
+        Of<Decision.Exit>(ReasonId.End, "The agent is exiting, and PostgreSQL is stopped", Told(Given.Stopped())),
     ];
 
-    /// <summary>Only while the agent is not ending: then there is nothing to start again for.</summary>
+    /// <summary>The old primary starts again. That does not happen while the agent is exiting.</summary>
     private static readonly Example[] Broken =
     [
         Of<Decision.Wait>(
             ReasonId.TooLateToBegin,
-            "PostgreSQL hung in its stop for a switchover and was ended, and the lease is about to end: its renewal comes first",
+            "The shutdown for a switchover was not clean, and the lease is about to expire",
             Given
                 .Stopped("a")
                 .WithLease(TimeSpan.FromSeconds(25))
@@ -93,7 +85,7 @@ internal static class Examples_of_shutdown_and_hand_over
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.HandOverBroken,
-            "PostgreSQL hung in its stop for a switchover and was ended: it starts again as primary",
+            "The shutdown for a switchover was not clean",
             Given
                 .Stopped("a")
                 .WithLease(TimeSpan.Zero)
@@ -104,7 +96,7 @@ internal static class Examples_of_shutdown_and_hand_over
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.HandOverCalledOff,
-            "The cluster is paused when the old primary is down and anybody was to take over: nobody would, so it starts again",
+            "The cluster is paused during a switchover without a candidate",
             HandingOver(Given.Stopped("a").Paused())
                 .Says("b", Final.Value)
                 .Polled()
@@ -113,27 +105,27 @@ internal static class Examples_of_shutdown_and_hand_over
         ),
     ];
 
-    /// <summary>The candidate b is asked, and who else says something is not listened to.</summary>
+    /// <summary>Only a valid response of the candidate b counts as a confirmation.</summary>
     private static readonly Example[] Answers =
     [
         Of<Decision.AskPeers>(
             ReasonId.HandOverAsk,
-            "Another member than the candidate says that it has everything: the candidate is asked all the same",
+            "A member other than the candidate has all WAL",
             HandingOver(Given.Stopped("a")).Says("c", Final.Value)
         ),
         Of<Decision.AskPeers>(
             ReasonId.HandOverAsk,
-            "The old primary is down, and its disk does not answer for a moment: the hand-over goes on, for the final position is known",
+            "The old primary is stopped, and its disk is briefly unreadable",
             HandingOver(Given.Stopped("a")).Directory(new DataDirectory.Unreadable("Input/output error"))
         ),
         Of<Decision.Wait>(
             ReasonId.HandOverWaiting,
-            "The candidate is further, but on another timeline: it does not get the key",
+            "The candidate has a higher LSN on another timeline",
             HandingOver(Given.Stopped("a")).Says("b", Final.Value + 1000, timeline: 2)
         ),
         Of<Decision.Wait>(
             ReasonId.TooLateToBegin,
-            "Under pause nobody confirmed in time, and the lease is about to end: its renewal comes first",
+            "During a pause, no candidate confirmed in time, and the lease is about to expire",
             HandingOver(Given.Stopped("a").Paused(), downFor: Patience)
                 .SaysNothing("b")
                 .WithLease(TimeSpan.FromSeconds(25))
@@ -145,36 +137,36 @@ internal static class Examples_of_shutdown_and_hand_over
     [
         Of<JobSpec.Stop>(
             ReasonId.HandOverAwaitExit,
-            "The key is given away and an archiver keeps the old primary's postmaster: it may go on while it gets on, but not hang for a minute",
+            "The lock has been released, and the archiver keeps the postmaster running",
             HandingOver(Given.Primary().LeadBy("b"), released: true).WithAuthority(new NodeAuthority.None())
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.HandOverForShutdown,
-            "The agent is ending and nobody confirmed in time: the key is given up all the same",
+            "The handover is for a shutdown, and no candidate confirmed in time",
             HandingOver(Given.Stopped("a"), downFor: Patience, forShutdown: true).SaysNothing("b")
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.HandOverConfirmed,
-            "The candidate says that it has everything",
+            "The candidate has all WAL",
             HandingOver(Given.Stopped("a")).Says("b", Final.Value)
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.NoGuard,
-            "Nobody confirmed in time, and no guard could be started for the old primary: the key goes to who is furthest",
+            "No candidate confirmed in time, and the lease guard cannot be started",
             HandingOver(Given.Stopped("a"), downFor: Patience)
                 .SaysNothing("b")
                 .Guard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(20) })
         ),
         Of<Decision.Wait>(
             ReasonId.NoGuard,
-            "Nobody confirmed in time, and the old primary's guard is just being replaced: it starts after that",
+            "No candidate confirmed in time, and the lease guard is being restarted",
             HandingOver(Given.Stopped("a"), downFor: Patience)
                 .SaysNothing("b")
                 .Guard(g => g with { MissingSince = Given.Now })
         ),
         Of<Decision.Wait>(
             ReasonId.TooLateToBegin,
-            "Nobody confirmed in time, and the lease is about to end: its renewal comes first",
+            "No candidate confirmed in time, and the lease is about to expire",
             HandingOver(Given.Stopped("a"), downFor: Patience)
                 .SaysNothing("b")
                 .WithLease(TimeSpan.FromSeconds(25))
@@ -182,27 +174,27 @@ internal static class Examples_of_shutdown_and_hand_over
         ),
         Of<JobSpec.Stop>(
             ReasonId.HandOverEndAtOnce,
-            "Nobody confirmed in time and the postmaster lingers: it is ended before it is started again",
+            "No candidate confirmed in time, and the postmaster has not exited yet",
             HandingOver(Given.Primary(), downFor: Patience).SaysNothing("b")
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.HandOverNobody,
-            "Nobody confirmed in time: the old primary starts again under the key it still holds",
+            "No candidate confirmed in time, and this node still holds the lock",
             HandingOver(Given.Stopped("a"), downFor: Patience).SaysNothing("b").Polled()
         ),
         Of<Decision.AskPeers>(
             ReasonId.HandOverAsk,
-            "The old primary is down: the candidate is asked whether it has everything",
+            "The old primary is stopped, and the candidate has not been polled",
             HandingOver(Given.Stopped("a"))
         ),
         Of<Decision.Wait>(
             ReasonId.HandOverWaiting,
-            "The candidate lacks the last byte: it is given a moment",
+            "The candidate lacks the last byte",
             HandingOver(Given.Stopped("a")).Says("b", Final.Value - 1)
         ),
     ];
 
-    /// <summary>A hand-over that is under way is brought to its end before the agent ends.</summary>
+    /// <summary>A handover in progress is completed before the agent exits.</summary>
     private static readonly Example[] HandOverWhileEnding =
     [
         .. HandOver
@@ -217,24 +209,24 @@ internal static class Examples_of_shutdown_and_hand_over
             .Select(example =>
                 example with
                 {
-                    Situation = "Told to end. " + example.Situation,
+                    Situation = "The agent is exiting. " + example.Situation,
                     View = example.View with { State = example.View.State.With(new() { ShutdownRequested = true }) },
                 }
             ),
         Of<Decision.ReleaseLease>(
             ReasonId.HandOverForShutdown,
-            "Told to end in the middle of a switchover that nobody confirmed in time: the key is given up, and PostgreSQL stays down",
+            "The agent is exiting during a switchover that no candidate confirmed in time",
             Told(HandingOver(Given.Stopped("a"), downFor: Patience).SaysNothing("b"))
         ),
         Of<JobSpec.Stop>(
             ReasonId.HandOverAwaitExit,
-            "Told to end, nobody confirmed in time, and the replicas still receive what they lack: PostgreSQL may go on with that",
+            "The agent is exiting, no candidate confirmed in time, and the replicas are still receiving WAL",
             Told(HandingOver(Given.Primary(), downFor: Patience, forShutdown: true).SaysNothing("b"))
                 .State(s => s.With(new() { Operation = ((Switchover)s.Operation!).StreamedTo([new("b")]) }))
         ),
         Of<JobSpec.StartPrimary>(
             ReasonId.HandOverNobody,
-            "Told to end under pause, in the middle of a switchover that nobody confirmed in time: PostgreSQL runs as primary again before the agent ends",
+            "During a pause, the agent is exiting in a switchover that no candidate confirmed in time",
             Told(HandingOver(Given.Stopped("a").Paused(), downFor: Patience).SaysNothing("b").Polled())
         ),
     ];
@@ -243,22 +235,22 @@ internal static class Examples_of_shutdown_and_hand_over
     [
         Of<Decision.ReleaseLease>(
             ReasonId.HandOverForShutdown,
-            "Told to end, and an archiver works off its backlog: no replica was connected that could receive what it lacks, so nobody is waited for",
+            "The agent is waiting for the archiver, and no replica was streaming",
             Lingering().State(s => s.With(new() { Operation = ((Switchover)s.Operation!).StreamedTo([]) }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.HandOverConfirmed,
-            "Told to end, and an archiver works off its backlog: a candidate that has everything after all gets the key at once",
+            "The agent is waiting for the archiver, and the candidate has all WAL",
             Lingering().Says("b", Final.Value)
         ),
         Of<Decision.AskPeers>(
             ReasonId.HandOverAsk,
-            "Told to end, and an archiver works off its backlog: the candidate is asked on whether it has everything",
+            "The agent is waiting for the archiver, and the candidate has not been polled",
             Lingering()
         ),
         Of<Decision.Wait>(
             ReasonId.HandOverWaiting,
-            "Told to end, and an archiver works off its backlog: the candidate still lacks the last byte",
+            "The agent is waiting for the archiver, and the candidate lacks the last byte",
             Lingering().Says("b", Final.Value - 1)
         ),
     ];
@@ -280,7 +272,7 @@ internal static class Examples_of_shutdown_and_hand_over
 
     private static Given Told(Given given) => given.State(s => s.With(new() { ShutdownRequested = true }));
 
-    /// <summary>Down for the candidate b, with the lease as it is confirmed at this moment.</summary>
+    /// <summary>Adds a switchover to b whose primary has shut down, and a lease that has just been renewed.</summary>
     private static Given HandingOver(
         Given given,
         TimeSpan downFor = default,

@@ -8,7 +8,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>There is no data directory yet, or not one of this cluster.</summary>
+/// <summary>Rule examples for the bootstrap, the preconditions, and an empty or unusable data directory.</summary>
 internal static class Examples_of_the_data_directory
 {
     private static readonly DataDirectory.Initialized Ours = new(
@@ -29,65 +29,65 @@ internal static class Examples_of_the_data_directory
     [
         Of<JobSpec.Stop>(
             ReasonId.BootstrapFailed,
-            "The bootstrap of the cluster failed while its server runs: the server is stopped",
+            "The bootstrap has failed, and its server is running",
             Bootstrapping(Given.Primary(), BootstrapStep.Failed)
         ),
         Of<JobSpec.Discard>(
             ReasonId.BootstrapFailed,
-            "The bootstrap of the cluster failed and left a data directory: it is cleared away",
+            "The bootstrap has failed and left a data directory",
             Bootstrapping(Given.Stopped(), BootstrapStep.Failed)
         ),
         Of<Decision.DeleteInitialize>(
             ReasonId.BootstrapFailed,
-            "The bootstrap of the cluster failed and nothing is left of it here: the right to it is given back",
+            "The bootstrap has failed, and only the initialize key is left",
             Bootstrapping(Given.EmptyDirectory(), BootstrapStep.Failed)
         ),
         Of<Decision.Exit>(
             ReasonId.BootstrapFailed,
-            "The bootstrap of the cluster failed and all is given back: the agent ends with an error",
+            "The bootstrap has failed, and everything has been cleaned up",
             Bootstrapping(Given.EmptyDirectory(), BootstrapStep.Failed, initialize: null)
         ),
         Of<JobSpec.Bootstrap>(
             ReasonId.WonInitialize,
-            "The right to bootstrap the cluster is won: the cluster is made",
+            "This node has acquired the initialize key",
             Bootstrapping(Given.EmptyDirectory(), BootstrapStep.Making)
         ),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "The new cluster runs and the store is silent: nothing can be recorded yet",
+            "The new cluster is running, and the DCS is unavailable",
             Bootstrapping(Given.Primary(), BootstrapStep.Recording).StoreSilent()
         ),
         Of<Decision.Wait>(
             ReasonId.BootstrapStillStarting,
-            "The new cluster's server does not answer yet",
+            "The new cluster's server is still starting up",
             Bootstrapping(Given.Primary(), BootstrapStep.Recording).StartingUp()
         ),
         Of<Decision.WriteInitialize>(
             ReasonId.RecordBootstrap,
-            "The new cluster runs and has no name in the store yet",
+            "The new cluster is running, and its system identifier is not in the DCS",
             Bootstrapping(Given.Primary(), BootstrapStep.Recording)
         ),
         Of<Decision.WriteConfig>(
             ReasonId.RecordBootstrap,
-            "The new cluster is named and the store has no configuration yet",
+            "The new cluster's configuration is not in the DCS",
             Bootstrapping(Given.Primary(), BootstrapStep.Recording, Given.SystemId)
         ),
         Of<Decision.Wait>(
             ReasonId.NoGuard,
-            "The new cluster is recorded and this node's guard does not run yet: without one nobody leads",
+            "The new cluster is registered, and the lease guard is not running yet",
             Bootstrapping(Given.Primary(), BootstrapStep.Recording, Given.SystemId)
                 .Store(c => c with { Config = new("{}", new(1)) })
                 .Guard(g => g with { MissingSince = Given.Now })
         ),
         Of<Decision.TakeLease>(
             ReasonId.FirstLeader,
-            "The new cluster is recorded: this node becomes its first leader",
+            "The new cluster is registered",
             Bootstrapping(Given.Primary(), BootstrapStep.Recording, Given.SystemId)
                 .Store(c => c with { Config = new("{}", new(1)) })
         ),
         Of<Decision.Exit>(
             ReasonId.NameTaken,
-            "The store answers late, and shows another agent with this node's name: this one ends and leaves its server as it is",
+            "Another agent with this node's name is detected after startup",
             Given
                 .Primary("a")
                 .WithAuthority(new NodeAuthority.Provisional(Given.Now + TimeSpan.FromSeconds(20)))
@@ -95,12 +95,12 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.GuardFired,
-            "The guard has fired and the store is silent: whose the key is must be known first",
+            "The lease guard has fired, and the DCS is unavailable",
             Given.Stopped().StoreSilent().Guard(g => g with { Fired = true, NothingRuns = true })
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.NoGuard,
-            "This node won the key and cannot start a guard: another is to have it",
+            "This node has acquired the lock and cannot start a lease guard",
             Given
                 .Replica("a")
                 .WithLease(TimeSpan.Zero)
@@ -108,87 +108,87 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.WatchdogUnusable,
-            "This node won the key, and the watchdog device that the operator requires cannot be used: another is to have it",
+            "This node has acquired the lock, and the required watchdog device is unusable",
             Given.Replica("a").WithLease(TimeSpan.Zero).WithoutWatchdog()
         ),
         Of<Decision.Wait>(
             ReasonId.GuardStarting,
-            "Nobody leads, but this node's guard is not up yet: it does not race",
+            "There is no leader, and this node's lease guard is still starting",
             Given.Replica("b").NobodyLeads().Guard(g => g with { MissingSince = Given.Now })
         ),
         Of<Decision.Wait>(
             ReasonId.GuardStarting,
-            "The leader's server is down, and its guard is just being replaced: it starts after that",
+            "The leader's server is stopped, and its lease guard is being restarted",
             Given.Stopped("a").WithLease(TimeSpan.Zero).Guard(g => g with { MissingSince = Given.Now })
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.DirectoryUnreadable,
-            "The leader's server is down and its disk cannot be read: another is to take the key",
+            "The leader's server is stopped, and its disk is unreadable",
             Given.Stopped("a").Directory(Unreadable).WithLease(TimeSpan.Zero)
         ),
         Of<Decision.Wait>(
             ReasonId.DirectoryUnreadable,
-            "A replica's server is down and its disk cannot be read: nothing is known, nothing is done", // S6
+            "A replica is stopped, and its disk is unreadable", // S6
             Given.Stopped().Directory(Unreadable)
         ),
         Of<Decision.Fence>(
             ReasonId.DirectoryEmptyWhileLeading,
-            "The data directory vanished under the running primary",
+            "The data directory of the running primary has disappeared",
             Given.Primary().Directory(new DataDirectory.Empty())
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.DirectoryEmptyWhileLeading,
-            "The leader's data directory is empty and its server down",
+            "The leader's server is stopped, and its data directory is empty",
             Given.EmptyDirectory("a").WithLease(TimeSpan.Zero)
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.DirectoryReplacedWhileLeading,
-            "The leader's server is down, and another data directory lies where the one was that it ran from",
+            "The leader's server is stopped, and its data directory has been replaced",
             Given.Stopped("a").WithLease(TimeSpan.Zero).State(s => s.With(new() { DirectoryReplaced = true }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.DirectoryForeignWhileLeading,
-            "The leader's server is down and what lies there is no database",
+            "The leader's server is stopped, and its data directory holds no database",
             Given.Stopped("a").Directory(NoDatabase).WithLease(TimeSpan.Zero)
         ),
         Of<Decision.Wait>(
             ReasonId.DirectoryForeign,
-            "The data directory holds something that is no database: it is left alone", // S5
+            "A replica's data directory holds no database", // S5
             Given.Stopped().Directory(NoDatabase)
         ),
         Of<JobSpec.Discard>(
             ReasonId.DirectoryUnfinished,
-            "A copy of the cluster was broken off and its server never ran: it is cleared away",
+            "The creation of the replica was interrupted",
             Given.Stopped().Directory(Unfinished)
         ),
         Of<Decision.Wait>(
             ReasonId.RepairBackOff,
-            "Clearing away a broken-off copy failed a moment ago",
+            "Removing an incomplete data directory has just failed",
             Given.Stopped().Directory(Unfinished).State(s => s.With(new() { RepairFailedAt = Given.Now }))
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.DirectoryDamaged,
-            "A rewind was broken off in the data directory of a node that holds the key",
+            "pg_rewind was interrupted on the lock holder",
             Given.Stopped("a").Directory(Ours with { Damaged = true }).WithLease(TimeSpan.Zero)
         ),
         Of<Decision.Wait>(
             ReasonId.DirectoryDamaged,
-            "A rewind was broken off, and a new copy is not made unasked",
+            "pg_rewind was interrupted, and the settings allow no removal of the data",
             Given.Stopped().Directory(Ours with { Damaged = true })
         ),
         Of<JobSpec.Stop>(
             ReasonId.DirectoryUnfinished,
-            "A server runs from a copy that was never finished: it is stopped",
+            "A server is running from an incomplete data directory",
             Given.Replica().Directory(Unfinished)
         ),
         Of<Decision.ReleaseLease>(
             ReasonId.SystemIdMismatchInPause,
-            "Under pause the leader's directory turns out to be another cluster's: the key is given up",
+            "During a pause, the leader's data directory belongs to another cluster",
             Given.Stopped("a").Directory(OfAnotherCluster).Paused()
         ),
         Of<Decision.Wait>(
             ReasonId.SystemIdMismatchInPause,
-            "Under pause a replica's directory turns out to be another cluster's",
+            "During a pause, a replica's data directory belongs to another cluster",
             Given.Stopped().Directory(OfAnotherCluster).Paused()
         ),
         Of<Decision.Exit>(
@@ -198,27 +198,27 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Exit>(
             ReasonId.RunningAsReplicaWithoutInitialize,
-            "A replica meets a store that knows no cluster: only the primary may name it",
+            "A running replica finds no cluster in the DCS",
             Given.Replica().NobodyLeads().Store(c => c with { Initialize = null })
         ),
         Of<Decision.WriteInitialize>(
             ReasonId.RecordInitialize,
-            "The store lost the cluster's name and this node leads",
+            "The leader finds the initialize key missing",
             Given.Primary().Store(c => c with { Initialize = null })
         ),
         Of<Decision.WriteInitialize>(
             ReasonId.RecordInitialize,
-            "A stopped node with data is the first to meet a store that knows no cluster: it names it",
+            "A stopped node with data finds no cluster in the DCS",
             Given.Stopped().NobodyLeads().Store(c => c with { Initialize = null })
         ),
         Of<Decision.WriteConfig>(
             ReasonId.RestoreConfig,
-            "The store lost the configuration and this node leads",
+            "The leader finds /config missing",
             Given.Primary().Store(c => c with { Config = null })
         ),
         Of<Decision.WriteConfig>(
             ReasonId.RestoreConfig,
-            "The store lost the configuration under a pause, and nobody leads",
+            "During a pause without a leader, /config is missing",
             Given
                 .Replica()
                 .NobodyLeads()
@@ -228,7 +228,7 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.WriteConfig>(
             ReasonId.RestoreConfig,
-            "The store holds an empty configuration, and this node leads and knows a better one",
+            "The leader finds /config empty and remembers the previous configuration",
             Given
                 .Primary()
                 .Settings(s => s with { KnowsMoreThanPause = true })
@@ -236,12 +236,12 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.DirectoryEmptyInPause,
-            "Under pause nothing is put into an empty data directory",
+            "During a pause, the data directory is empty",
             Given.EmptyDirectory().Paused()
         ),
         Of<Decision.DeleteInitialize>(
             ReasonId.ClaimVoid,
-            "This node's own bootstrap was broken off and cleared away: its claim is void",
+            "This node's bootstrap was interrupted, and its data directory has been removed",
             Given
                 .EmptyDirectory()
                 .NobodyLeads()
@@ -256,12 +256,12 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.MayBootstrap,
-            "Nobody has bootstrapped the cluster, and this node is not published yet: a lost reply must show whose claim it is",
+            "The cluster does not exist, and this node has no member key yet",
             Given.EmptyDirectory().NobodyLeads().Store(c => c with { Initialize = null, Members = [] })
         ),
         Of<Decision.CreateInitialize>(
             ReasonId.MayBootstrap,
-            "Nobody has bootstrapped the cluster: this node claims the right to",
+            "The cluster does not exist",
             Given
                 .EmptyDirectory()
                 .NobodyLeads()
@@ -275,13 +275,13 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.RepairBackOff,
-            "The last copy of the leader failed a moment ago: the next waits a cycle",
+            "The last base backup has just failed",
             Given.EmptyDirectory().State(s => s.With(new() { RepairFailedAt = Given.Now }))
         ),
-        Of<JobSpec.BaseBackup>(ReasonId.CloneFromLeader, "There is a leader: it is copied", Given.EmptyDirectory()),
+        Of<JobSpec.BaseBackup>(ReasonId.CloneFromLeader, "The cluster has a leader", Given.EmptyDirectory()),
         Of<JobSpec.BaseBackup>(
             ReasonId.CloneFromReplica,
-            "There is a replica that offers itself for it: that one is copied",
+            "A replica is tagged clonefrom",
             Given
                 .EmptyDirectory()
                 .Store(c =>
@@ -300,17 +300,17 @@ internal static class Examples_of_the_data_directory
         ),
         Of<JobSpec.BaseBackup>(
             ReasonId.CloneWithoutLeader,
-            "Nobody leads, and a configured method needs nobody: the copy comes from a backup",
+            "There is no leader, and a replica creation method needs none",
             Given.EmptyDirectory().NobodyLeads().Settings(s => s with { CopiesWithoutLeader = true })
         ),
         Of<Decision.Wait>(
             ReasonId.WaitingForLeader,
-            "Somebody else bootstraps the cluster",
+            "Another node is bootstrapping the cluster",
             Given.EmptyDirectory().NobodyLeads().Store(c => c with { Initialize = "" })
         ),
         Of<Decision.Wait>(
             ReasonId.WaitingForLeader,
-            "This node's own bootstrap was broken off, but another member runs already: the claim is that one's",
+            "This node's bootstrap was interrupted, and another member is already running",
             Given
                 .EmptyDirectory()
                 .NobodyLeads()
@@ -319,12 +319,12 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.WaitingForLeader,
-            "The store knows no cluster, but another member runs: no second cluster is made beside it",
+            "The DCS has no initialize key, but another member is running",
             Given.EmptyDirectory().NobodyLeads().Store(c => c with { Initialize = null })
         ),
         Of<Decision.Wait>(
             ReasonId.WaitingForLeader,
-            "The store knows no cluster, but this node has seen its name there: no second one is made",
+            "The DCS has no initialize key, but this node has seen one before",
             Given
                 .EmptyDirectory()
                 .NobodyLeads()
@@ -339,12 +339,12 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.WaitingForLeader,
-            "There is no data directory and the store is silent: nobody knows whether there is a cluster", // S6
+            "The data directory is empty, and the DCS is unavailable", // S6
             Given.EmptyDirectory().StoreSilent()
         ),
     ];
 
-    /// <summary>The store holds what the claim to the bootstrap left there, and no leader.</summary>
+    /// <summary>Adds a bootstrap in progress. The DCS has the initialize key and no leader.</summary>
     private static Given Bootstrapping(Given given, BootstrapStep state, string? initialize = "") =>
         given
             .WithAuthority(new NodeAuthority.Bootstrap())

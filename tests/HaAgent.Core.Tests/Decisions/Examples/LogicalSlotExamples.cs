@@ -5,7 +5,7 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>A cluster with the permanent logical slot <c>cdc</c>.</summary>
+/// <summary>Rule examples for a cluster with the permanent logical slot <c>cdc</c>.</summary>
 internal static class LogicalSlotExamples
 {
     public static readonly PermanentSlot Cdc = new("cdc", "app", "pgoutput");
@@ -41,7 +41,7 @@ internal static class LogicalSlotExamples
         ),
     ];
 
-    /// <summary>The leader a, to which both replicas have answered.</summary>
+    /// <summary>Builds the view of the leader a, which has polled both replicas.</summary>
     public static Given Primary(bool? b, bool? c) =>
         WithCopies(Given.Primary(), b, c).Slots(Slot).Says("b", Given.Here.Value).Says("c", Given.Here.Value);
 

@@ -3,16 +3,16 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>Which rule of which table decides.</summary>
+/// <summary>Identifies the rule set and the rule that decide a view.</summary>
 internal static class Winners
 {
-    /// <summary>All rules as <c>Fencing F10</c>; one that is part of two tables is there twice.</summary>
+    /// <summary>All rules in the form <c>Fencing F10</c>. A rule that is in two rule sets appears twice.</summary>
     public static IReadOnlyList<string> All { get; } =
-    [.. Decider.Tables.SelectMany(table => table.Rules.Select(rule => $"{table.Name} {rule.Id}"))];
+    [.. Decider.Tables.SelectMany(ruleSet => ruleSet.Rules.Select(rule => $"{ruleSet.Name} {rule.Id}"))];
 
     public static string Of(NodeView view) =>
         Decider
-            .Tables.Where(table => table.IsReadFor(view))
-            .Select(table => table.Decide(view) is { } ruled ? $"{table.Name} {ruled.RuleId}" : null)
+            .Tables.Where(ruleSet => ruleSet.IsReadFor(view))
+            .Select(ruleSet => ruleSet.Decide(view) is { } decision ? $"{ruleSet.Name} {decision.RuleId}" : null)
             .First(winner => winner is not null)!;
 }

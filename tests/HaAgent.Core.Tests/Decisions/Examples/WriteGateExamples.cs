@@ -10,7 +10,9 @@ using static HaAgent.Core.Tests.Decisions.Examples.Example;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>The write gate, and a DCS or a data directory that went back in time.</summary>
+/// <summary>
+/// Rule examples for the write gate, and for a DCS or a data directory that was restored to an older state.
+/// </summary>
 internal static class WriteGateExamples
 {
     private static readonly ulong Here = Given.Here.Value;
@@ -20,7 +22,7 @@ internal static class WriteGateExamples
     [
         Of<Wait>(
             ReasonId.GateReadsWal,
-            "The primary has just crashed, and its WAL files are yet to be read",
+            "The primary has just crashed, and its WAL files have not been read yet",
             WithWalEnd(CrashedLeader(), null)
         ),
         Of<Wait>(
@@ -28,7 +30,11 @@ internal static class WriteGateExamples
             "A former primary has just stopped, and its timeline is not known yet",
             WithWalEnd(Given.Stopped(), null).State(s => s.With(new() { Rewind = RewindState.CheckDue }))
         ),
-        Of<AskPeers>(ReasonId.GatePollsMembers, "The crashed primary is to be started again", CrashedLeader()),
+        Of<AskPeers>(
+            ReasonId.GatePollsMembers,
+            "The primary has crashed, and the members have not been polled",
+            CrashedLeader()
+        ),
         Of<ReleaseLease>(ReasonId.DataBehind, "The leader's disk was reverted to a snapshot", Behind(CrashedLeader())),
         Of<ReleaseLease>(
             ReasonId.AnotherHasMoreWal,
@@ -47,12 +53,12 @@ internal static class WriteGateExamples
         ),
         Of<ReleaseLease>(
             ReasonId.LockFromRollback,
-            "The DCS went back, and the leader key names this stopped node",
+            "The DCS was rolled back, and the leader key names this stopped node",
             RolledBack(CrashedLeader().ObtainedBy(LockOrigin.Inherited))
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.GateRecoversFirst,
-            "The leader's host has rebooted, and c does not answer",
+            "The leader's host has rebooted, and c is unreachable",
             CrashedLeader().ObtainedBy(LockOrigin.Inherited).Polled().SaysNothing("c")
         ),
         Of<AskPeers>(ReasonId.GatePollsMembers, "This replica's name was written into the leader key", NamedByHand()),
@@ -68,7 +74,7 @@ internal static class WriteGateExamples
         ),
         Of<ReleaseLease>(
             ReasonId.AnotherIsPrimary,
-            "A manual failover names this node, and a answers as primary",
+            "A manual failover names this node, and a reports that it is primary",
             NamedByHand().ObtainedBy(LockOrigin.ManualFailover).Polled().Says("a", Here, inRecovery: false)
         ),
         Of<Fence>(ReasonId.DataBehind, "A primary was started by hand from an older copy", Behind(Given.Primary())),
@@ -84,12 +90,12 @@ internal static class WriteGateExamples
         ),
         Of<Wait>(
             ReasonId.NewerTimelineKnown,
-            "The DCS has forgotten a later leader that this node remembers",
+            "The DCS has lost track of a later leader that this node remembers",
             Candidate().State(s => s.With(new() { Record = new() { ClusterTimeline = new(2) } }))
         ),
         Of<RaceForLease>(
             ReasonId.RequestedCandidate,
-            "An operator names a replica whose data went back",
+            "A manual failover names a replica whose data was restored",
             Behind(Candidate()).Requested("", "b")
         ),
         Of<Wait>(
@@ -141,7 +147,7 @@ internal static class WriteGateExamples
                 .SaysNothing("a", PeerSilence.Refused)
                 .Says("c", Here, change: answer => answer with { IsStreaming = true })
         ),
-        Of<Wait>(ReasonId.AwaitsReclaim, "The DCS was wiped, and the primary does not answer", RolledBack(Candidate())),
+        Of<Wait>(ReasonId.AwaitsReclaim, "The DCS was wiped, and the primary is unreachable", RolledBack(Candidate())),
         Of<Wait>(
             ReasonId.AwaitsReclaim,
             "The DCS was wiped, and this node has lost its data directory",
@@ -161,7 +167,7 @@ internal static class WriteGateExamples
         ),
         Of<ClearFailover>(
             ReasonId.RequestFromRollback,
-            "The restored DCS holds a switchover that is long over",
+            "The restored DCS holds an old switchover request",
             Given
                 .Primary()
                 .Requested("a", "b")
@@ -185,7 +191,7 @@ internal static class WriteGateExamples
         ),
         Of<Wait>(
             ReasonId.AwaitsSyncRelease,
-            "The only standby of a strict cluster is to be reinitialized",
+            "The only standby of a strict cluster is being reinitialized",
             Given
                 .Replica()
                 .Synchronous(0, "b")
