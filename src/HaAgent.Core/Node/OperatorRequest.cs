@@ -96,10 +96,10 @@ public sealed class Ticket(long id, OperatorRequest request, Instant askedAt)
     public OperatorRequest Request { get; } = request;
     public Instant AskedAt { get; } = askedAt;
 
-    /// <summary>Completes with <see cref="TicketState.Admitted"/>, <see cref="TicketState.Refused"/> or <see cref="TicketState.Withdrawn"/>.</summary>
+    /// <summary>Completes when the request has been admitted, rejected or withdrawn.</summary>
     public Task<TicketState> Judged => _judged.Task;
 
-    /// <summary>Completes with <see cref="TicketState.Refused"/>, <see cref="TicketState.Withdrawn"/> or <see cref="TicketState.Finished"/>.</summary>
+    /// <summary>Completes when the request has been rejected, withdrawn or finished.</summary>
     public Task<TicketState> Finished => _finished.Task;
 
     public bool IsAdmitted => _judged.Task is { IsCompletedSuccessfully: true, Result: TicketState.Admitted };

@@ -128,7 +128,7 @@ internal static class SyncView
                 places.Names(to.Voters),
                 cluster.Sync.Version
             ),
-            SyncStep.SetCommit { To: var to } => new Change.OfNames(Text(to, places)),
+            SyncStep.SetCommit { To: var to } => new Change.OfNames(FormatStandbyNames(to, places)),
             _ => null,
         };
     }
@@ -207,7 +207,7 @@ internal static class SyncView
         var rule = SyncPlan.Under(places.ToElectionQuorum(sync), isQuorum: view.Settings.Sync.Mode == SyncMode.Quorum);
         return rule.Standbys.IsEmpty && view.Settings.Sync.IsStrict
             ? SyncNames.Write(new CommitNames(1, [], view.Settings.Sync.Mode == SyncMode.Quorum), isStrict: true)
-            : Text(rule, places);
+            : FormatStandbyNames(rule, places);
     }
 
     /// <summary>
@@ -264,7 +264,7 @@ internal static class SyncView
         );
     }
 
-    private static string Text(CommitRule rule, Places places) =>
+    private static string FormatStandbyNames(CommitRule rule, Places places) =>
         SyncNames.Write(
             new CommitNames(rule.Confirmations, places.Names(rule.Standbys), rule.IsQuorum),
             isStrict: false

@@ -158,7 +158,8 @@ internal static class WantedSlots
     /// </remarks>
     private static bool IsMyTurn(NodeView view)
     {
-        var replicas = view.Cluster!.Members.Where(member => member.Name != view.LeaderName()).ToList(); // There is a leader.
+        // The caller has checked that there is a leader, so the DCS is available.
+        var replicas = view.Cluster!.Members.Where(member => member.Name != view.LeaderName()).ToList();
         if (replicas.Count < 2)
         {
             return true;

@@ -75,7 +75,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 
         if (view.Remote() is { HasAddress: false })
         {
-            return "standby_cluster has no host to verify the data against, can not reinitialize: set standby_cluster.host";
+            return "standby_cluster has no host to verify the data, can not reinitialize: set standby_cluster.host";
         }
 
         return view.IsForeignCluster()

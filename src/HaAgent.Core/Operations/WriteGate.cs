@@ -91,9 +91,9 @@ internal static class WriteGate
             return null;
         }
 
-        var isInherited = view.State.Leadership.Origin == LockOrigin.Inherited;
+        var timeout = view.State.Leadership.Origin == LockOrigin.Inherited ? Candidates.Timeout : ShortPoll;
         return view.State.Peers.AskingSince is null
-            ? new AskPeers(members, isInherited ? Candidates.Timeout : ShortPoll, ReasonId.GatePollsMembers)
+            ? new AskPeers(members, timeout, ReasonId.GatePollsMembers)
             : new Wait(ReasonId.GatePollsMembers, Candidates.LookAgain(view));
     }
 

@@ -31,7 +31,7 @@ internal static class SwitchoverRules
             "Clear a switchover or failover request that is invalid, overdue, or has already been tried.",
             ClearInvalidRequest
         ),
-        Rule.Automatic("P38", "Start a scheduled switchover when it is due.", StartScheduledSwitchover),
+        Rule.Automatic("P38", "Start a scheduled switchover when it is due.", StartWhenDue),
         new("P40", "Wait until a scheduled switchover is due.", WaitForSchedule),
         new("P65", "Poll the candidates of a switchover or failover request.", PollCandidates),
         new("P70", "Clear the request if no candidate can take over.", ClearIfNoCandidate),
@@ -78,7 +78,7 @@ internal static class SwitchoverRules
     private static Decision? ClearInvalidRequest(NodeView view) =>
         FindRequestProblem(view) is { } reasonId ? ClearRequest(view, reasonId) : null;
 
-    private static Decision? StartScheduledSwitchover(NodeView view)
+    private static Decision? StartWhenDue(NodeView view)
     {
         if (GetScheduledTime(view) is not { } scheduledAt || view.Utc < scheduledAt)
         {

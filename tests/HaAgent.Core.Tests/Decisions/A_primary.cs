@@ -10,7 +10,7 @@ namespace HaAgent.Core.Tests.Decisions;
 public class A_primary
 {
     [Fact]
-    public void Has_until_the_deadline_of_its_guard_for_an_orderly_stop() // S2
+    public void Has_until_the_deadline_of_its_guard_for_an_orderly_stop() // Invariant S2
     {
         var given = Given.Primary().WithLease(TimeSpan.FromSeconds(24)).StoreSilent();
         var fence = given.MustDecide<Decision.Fence>(ReasonId.AuthorityNearlyRanOut);
@@ -19,7 +19,7 @@ public class A_primary
     }
 
     [Fact]
-    public void Has_no_time_for_an_orderly_stop_once_its_lease_has_run_out() => // S2
+    public void Has_no_time_for_an_orderly_stop_once_its_lease_has_run_out() => // Invariant S2
         Assert.Equal(
             Given.Now,
             Given

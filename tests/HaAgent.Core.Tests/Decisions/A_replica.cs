@@ -151,7 +151,7 @@ public class A_replica
     }
 
     [Fact]
-    public void Is_promoted_before_its_fence_or_not_at_all() // S3
+    public void Is_promoted_before_its_fence_or_not_at_all() // Invariant S3
     {
         var given = Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero).WithReservedTimeline();
         Assert.Equal(

@@ -43,7 +43,7 @@ public class A_stopped_node
     }
 
     [Fact]
-    public void That_crashed_as_leader_is_primary_again_before_its_fence_or_not_at_all() // S2
+    public void That_crashed_as_leader_is_primary_again_before_its_fence_or_not_at_all() // Invariant S2
     {
         var given = Given.Stopped("a").Directory(Crashed).WithLease(TimeSpan.Zero).Polled();
         Assert.Equal(
@@ -130,7 +130,7 @@ public class A_stopped_node
     }
 
     [Fact]
-    public void May_change_its_data_directory_only_with_a_permit_from_a_fresh_view() // S5, S6
+    public void May_change_its_data_directory_only_with_a_permit_from_a_fresh_view() // Invariants S5, S6
     {
         Assert.True(Asking(Given.Stopped()).MustDecide<Decision.AnswerPermit>(ReasonId.PermitGranted).Granted);
         Assert.False(

@@ -29,7 +29,7 @@ public class Laws
         );
 
     [Fact]
-    public void A_silent_store_never_makes_anyone_promote_or_race() => // S3, S6
+    public void A_silent_store_never_makes_anyone_promote_or_race() => // Invariants S3, S6
         ForMany(
             (seed, view) =>
             {
@@ -43,7 +43,7 @@ public class Laws
         );
 
     [Fact]
-    public void Nobody_promotes_or_starts_writable_without_holding_the_lease() // S3
+    public void Nobody_promotes_or_starts_writable_without_holding_the_lease() // Invariant S3
     {
         var (promotions, starts) = (0, 0);
         ForMany(
@@ -112,7 +112,7 @@ public class Laws
         );
 
     [Fact]
-    public void Outside_pause_a_writable_server_whose_authority_has_run_out_is_always_fenced() => // S2
+    public void Outside_pause_a_writable_server_whose_authority_has_run_out_is_always_fenced() => // Invariant S2
         ForMany(
             (seed, view) =>
             {
@@ -134,7 +134,7 @@ public class Laws
         );
 
     [Fact]
-    public void After_the_guard_has_fired_nothing_is_renewed_acquired_or_made_writable() => // S1
+    public void After_the_guard_has_fired_nothing_is_renewed_acquired_or_made_writable() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -150,7 +150,7 @@ public class Laws
         );
 
     [Fact]
-    public void Without_a_guard_nothing_becomes_writable_outside_pause() => // S1
+    public void Without_a_guard_nothing_becomes_writable_outside_pause() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -170,7 +170,7 @@ public class Laws
         );
 
     [Fact]
-    public void Who_has_promised_to_lead_nowhere_takes_no_key_and_makes_nothing_writable() => // S1
+    public void Who_has_promised_to_lead_nowhere_takes_no_key_and_makes_nothing_writable() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -202,7 +202,7 @@ public class Laws
 
     /// <summary>A writable server would be a second primary next to the remote one.</summary>
     [Fact]
-    public void No_server_of_a_standby_cluster_is_made_writable() => // S1
+    public void No_server_of_a_standby_cluster_is_made_writable() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -213,7 +213,7 @@ public class Laws
         );
 
     [Fact]
-    public void Another_leader_always_fences_a_writable_server() => // S1
+    public void Another_leader_always_fences_a_writable_server() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -237,7 +237,7 @@ public class Laws
         );
 
     [Fact]
-    public void Nothing_is_started_from_a_data_directory_that_is_not_whole() => // S4
+    public void Nothing_is_started_from_a_data_directory_that_is_not_whole() => // Invariant S4
         ForMany(
             (seed, view) =>
             {
@@ -259,7 +259,7 @@ public class Laws
         );
 
     [Fact]
-    public void No_data_directory_is_touched_unless_another_node_is_the_known_running_primary() => // S5
+    public void No_data_directory_is_touched_unless_another_node_is_the_known_running_primary() => // Invariant S5
         ForMany(
             (seed, view) =>
             {
@@ -281,7 +281,7 @@ public class Laws
         );
 
     [Fact]
-    public void A_data_directory_may_be_touched_only_under_a_known_running_primary_of_this_cluster() => // S5
+    public void A_data_directory_may_be_touched_only_under_a_known_running_primary_of_this_cluster() => // Invariant S5
         ForMany(
             (seed, view) =>
             {
@@ -305,7 +305,7 @@ public class Laws
         );
 
     [Fact]
-    public void A_running_server_s_data_directory_is_never_rewound_or_removed_whether_it_answers_or_not() => // S5, S6
+    public void A_running_server_s_data_directory_is_never_rewound_or_removed_whether_it_answers_or_not() => // Invariants S5, S6
         ForMany(
             (seed, view) =>
             {
@@ -320,7 +320,7 @@ public class Laws
         );
 
     [Fact]
-    public void Who_is_no_synchronous_standby_takes_the_key_only_when_an_operator_insists() => // S4
+    public void Who_is_no_synchronous_standby_takes_the_key_only_when_an_operator_insists() => // Invariant S4
         ForMany(
             (seed, view) =>
             {
@@ -346,7 +346,7 @@ public class Laws
         );
 
     [Fact]
-    public void Of_the_replicas_that_are_left_one_races_whatever_their_positions_and_priorities() // L1
+    public void Of_the_replicas_that_are_left_one_races_whatever_their_positions_and_priorities() // Invariant L1
     {
         for (var seed = 0; seed < 20_000; seed++)
         {
@@ -390,15 +390,10 @@ public class Laws
     private static NodeView Equal(NodeView view) =>
         view with
         {
-            Dcs = view.Dcs is DcsReading.Answered { Cluster: var cluster } answered
-                ? answered with
+            Dcs = view.Dcs is DcsReading.Answered reading
+                ? reading with
                 {
-                    Cluster = cluster with
-                    {
-                        Leader = cluster.Leader is { } leader ? leader with { } : null,
-                        Members = [.. cluster.Members.Select(member => member with { })],
-                        History = cluster.History?.Select(line => line with { }).ToImmutableArray(),
-                    },
+                    Cluster = CopyCluster(reading.Cluster),
                 }
                 : view.Dcs,
             Postgres = view.Postgres with
@@ -409,6 +404,14 @@ public class Laws
             },
             State = view.State with { },
             Requests = [.. view.Requests.Select(request => request with { })],
+        };
+
+    private static ClusterState CopyCluster(ClusterState cluster) =>
+        cluster with
+        {
+            Leader = cluster.Leader is { } leader ? leader with { } : null,
+            Members = [.. cluster.Members.Select(member => member with { })],
+            History = cluster.History?.Select(line => line with { }).ToImmutableArray(),
         };
 
     private static void ForMany(Action<int, NodeView> law)

@@ -24,7 +24,7 @@ public class A_promise_to_a_leader_without_the_store
     public void Is_refused_by_a_primary() => Assert.Equal(500, CodeOf(Given.Primary().Failsafe("a", "b")));
 
     [Fact]
-    public void Is_refused_by_a_server_that_may_be_writable_though_it_does_not_answer() => // S6
+    public void Is_refused_by_a_server_that_may_be_writable_though_it_does_not_answer() => // Invariant S6
         Assert.Equal(500, CodeOf(Given.Primary().Failsafe("a", "b").NotAnswering()));
 
     [Fact]

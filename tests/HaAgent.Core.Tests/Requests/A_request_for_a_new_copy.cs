@@ -71,7 +71,7 @@ public class A_request_for_a_new_copy
         );
 
     [Fact]
-    public void Stops_nothing_before_another_is_the_running_primary() => // S5
+    public void Stops_nothing_before_another_is_the_running_primary() => // Invariant S5
         Given
             .Replica()
             .State(s => s.With(new() { Operation = new Reinitialization(false) }))

@@ -1,7 +1,7 @@
 namespace HaAgent.Core.Tests.Decisions.Document;
 
 /// <summary>Checks that docs/decisions.md matches the rules.</summary>
-public class DecisionsDocumentTests
+public class The_document_of_decisions
 {
     /// <summary><c>./build.sh decisions</c> sets this environment variable to regenerate the document.</summary>
     private const string WriteIt = "HAAGENT_WRITE_DECISIONS";

@@ -82,7 +82,7 @@ internal static class Examples_of_a_primary_and_of_pause
         Of<Decision.Wait>(ReasonId.Steady, "The leader is healthy", Given.Primary()),
         Of<Decision.Wait>(
             ReasonId.Steady,
-            "The leader's PostgreSQL does not respond, and the lease can still be renewed", // S6
+            "The leader's PostgreSQL does not respond, and the lease can still be renewed", // Invariant S6
             Given.Primary().NotAnswering()
         ),
         Of<JobSpec.StartReplica>(
@@ -159,7 +159,7 @@ internal static class Examples_of_a_primary_and_of_pause
         ),
         Of<Decision.ReserveTimeline>(
             ReasonId.TimelineReserved,
-            "During a pause, the requested candidate holds the lock and has not reserved a timeline", // S7
+            "During a pause, the requested candidate holds the lock and has not reserved a timeline", // Invariant S7
             Given.Replica().Paused().Requested("", "b").LeadBy("b").WithLease(TimeSpan.Zero).Polled()
         ),
         Of<JobSpec.Promote>(

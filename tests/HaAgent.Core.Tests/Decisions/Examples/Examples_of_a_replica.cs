@@ -66,7 +66,7 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.ReserveTimeline>(
             ReasonId.TimelineReserved,
-            "The lock holder has not reserved a timeline", // S7
+            "The lock holder has not reserved a timeline", // Invariant S7
             Winner()
         ),
         Of<Decision.ReleaseLease>(
@@ -76,7 +76,7 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.PromoteAwaitsCheckpointer,
-            "Synchronous mode has just been turned on, and the lock holder's commits would not wait for a standby yet", // S4
+            "Synchronous mode has just been turned on, and commits would not wait for a standby yet", // Invariant S4
             Winner().WithReservedTimeline().Synchronous(quorum: 1, "b", "c")
         ),
         Of<Decision.Wait>(
@@ -93,12 +93,12 @@ internal static class Examples_of_a_replica
         ),
         Of<JobSpec.Promote>(
             ReasonId.PromoteWonTheLease,
-            "The lock holder has reserved a timeline", // S3
+            "The lock holder has reserved a timeline", // Invariant S3
             Winner().WithReservedTimeline()
         ),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "The DCS is unavailable to a replica", // S3, S6
+            "The DCS is unavailable to a replica", // Invariants S3, S6
             Given.Replica().StoreSilent()
         ),
         Of<Decision.Wait>(
@@ -165,7 +165,7 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.PositionUnknown,
-            "There is no leader, and this replica's WAL position is unknown", // S6
+            "There is no leader, and this replica's WAL position is unknown", // Invariant S6
             Given.Replica().Running(inRecovery: true, position: 0).Loss()
         ),
         Of<Decision.Wait>(
@@ -209,12 +209,12 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.AskPeers>(
             ReasonId.EarlyExpiryAsk,
-            "The lease expired early, and the old leader has not been polled", // S1
+            "The lease expired early, and the old leader has not been polled", // Invariant S1
             Given.Replica().Loss(early: true)
         ),
         Of<Decision.Wait>(
             ReasonId.EarlyExpiryAsk,
-            "The lease expired early, and the poll of the old leader is in progress", // S1
+            "The lease expired early, and the poll of the old leader is in progress", // Invariant S1
             Given.Replica().Loss(early: true).State(s => s.With(new() { AskingSince = Given.Now }))
         ),
         Of<Decision.Wait>(
@@ -294,7 +294,7 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.AnotherIsAlive,
-            "There is no leader, and a member reports that it is a primary", // S1
+            "There is no leader, and a member reports that it is a primary", // Invariant S1
             Given.Replica().Loss().Says("a", 0x1000, inRecovery: false).Says("c", Here)
         ),
         Of<Decision.Wait>(
@@ -304,12 +304,12 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.NotSynchronous,
-            "There is no leader, and this replica is not the synchronous standby", // S4
+            "There is no leader, and this replica is not the synchronous standby", // Invariant S4
             Given.Replica().Synchronous(quorum: 0, "c").Loss().SaysNothing("a").SaysNothing("c")
         ),
         Of<Decision.Wait>(
             ReasonId.NotSynchronous,
-            "The old leader released the lock for this replica, which is no longer synchronous", // S4
+            "The old leader released the lock for this replica, which is no longer synchronous", // Invariant S4
             Given.Replica().Synchronous(quorum: 0, "c").Requested("a", "b").NobodyLeads()
         ),
         Of<Decision.RaceForLease>(
@@ -324,12 +324,12 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "A switchover in quorum mode names this replica, which has not polled the other standby", // S4
+            "A switchover in quorum mode names this replica, which has not polled the other standby", // Invariant S4
             Given.Replica().Synchronous(quorum: 1, "b", "c").Requested("a", "b").NobodyLeads()
         ),
         Of<Decision.Wait>(
             ReasonId.QuorumNotReached,
-            "The leader that wrote /sync is back, a newer timeline exists, and only one member responds", // S4
+            "The leader that wrote /sync is back, a newer timeline exists, and only one member responds", // Invariant S4
             Given
                 .Replica("a")
                 .Synchronous(quorum: 2, "b", "c")
@@ -341,7 +341,7 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.Wait>(
             ReasonId.QuorumNotReached,
-            "There is no leader in quorum mode, and the other standby is unreachable", // S4
+            "There is no leader in quorum mode, and the other standby is unreachable", // Invariant S4
             Given.Replica().Synchronous(quorum: 1, "b", "c").Loss().SaysNothing("a").SaysNothing("c")
         ),
         Of<Decision.RaceForLease>(

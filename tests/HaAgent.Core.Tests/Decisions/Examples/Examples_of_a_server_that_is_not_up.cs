@@ -114,12 +114,12 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "A replica is stopped, and the DCS is unavailable", // S6
+            "A replica is stopped, and the DCS is unavailable", // Invariant S6
             Given.Stopped().StoreSilent()
         ),
         Of<Decision.Wait>(
             ReasonId.StoreSilent,
-            "A former primary has crashed, its lease has expired, and the DCS is unavailable", // S3
+            "A former primary has crashed, its lease has expired, and the DCS is unavailable", // Invariant S3
             Given.Stopped("a").Directory(Crashed).StoreSilent()
         ),
         Of<Decision.Wait>(
@@ -148,7 +148,7 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.Wait>(
             ReasonId.RewindNeeded,
-            "A server has diverged, and the leader is not a primary yet", // S5
+            "A server has diverged, and the leader is not a primary yet", // Invariant S5
             WithRewind(RewindState.Needed).Store(c => c with { Members = [Given.Member("a", "replica")] })
         ),
         Of<JobSpec.Rewind>(
@@ -189,7 +189,7 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
-            "A former primary has crashed, and there is no leader", // S3
+            "A former primary has crashed, and there is no leader", // Invariant S3
             Given.Stopped("a").Directory(Crashed).NobodyLeads()
         ),
         Of<JobSpec.StartReplica>(
@@ -199,7 +199,7 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
-            "A server has diverged, and the settings allow no repair", // S5
+            "A server has diverged, and the settings allow no repair", // Invariant S5
             Given.Stopped().State(s => s.With(new() { Rewind = RewindState.Needed }))
         ),
         Of<Decision.ReleaseLease>(
@@ -263,7 +263,7 @@ internal static class Examples_of_a_server_that_is_not_up
         ),
         Of<Decision.Wait>(
             ReasonId.StateNotKnown,
-            "A replica is running but does not respond", // S6
+            "A replica is running but does not respond", // Invariant S6
             Given.Replica().NotAnswering()
         ),
     ];

@@ -69,7 +69,7 @@ internal static class Examples_of_fencing_and_renewal
         ),
         Of<Decision.Fence>(
             ReasonId.AuthorityRanOut,
-            "The lease has expired, and PostgreSQL does not respond", // S6
+            "The lease has expired, and PostgreSQL does not respond", // Invariant S6
             Given.Primary().NotAnswering().WithLease(TimeSpan.FromSeconds(30))
         ),
         Of<Decision.Fence>(
@@ -165,12 +165,12 @@ internal static class Examples_of_fencing_and_renewal
         ),
         Of<Decision.RenewLease>(
             ReasonId.RenewalDue,
-            "A renewal is due, and PostgreSQL does not respond", // S6
+            "A renewal is due, and PostgreSQL does not respond", // Invariant S6
             Given.Primary().NotAnswering().WithLease(TimeSpan.FromSeconds(10))
         ),
         Of<Decision.RenewLease>(
             ReasonId.RenewalDue,
-            "A renewal is due while the pre_promote script is running", // S2
+            "A renewal is due while the pre_promote script is running", // Invariant S2
             Given
                 .Replica()
                 .LeadBy("b")

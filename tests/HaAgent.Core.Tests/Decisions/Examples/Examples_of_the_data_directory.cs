@@ -128,7 +128,7 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.DirectoryUnreadable,
-            "A replica is stopped, and its disk is unreadable", // S6
+            "A replica is stopped, and its disk is unreadable", // Invariant S6
             Given.Stopped().Directory(Unreadable)
         ),
         Of<Decision.Fence>(
@@ -153,7 +153,7 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.DirectoryForeign,
-            "A replica's data directory holds no database", // S5
+            "A replica's data directory holds no database", // Invariant S5
             Given.Stopped().Directory(NoDatabase)
         ),
         Of<JobSpec.Discard>(
@@ -339,7 +339,7 @@ internal static class Examples_of_the_data_directory
         ),
         Of<Decision.Wait>(
             ReasonId.WaitingForLeader,
-            "The data directory is empty, and the DCS is unavailable", // S6
+            "The data directory is empty, and the DCS is unavailable", // Invariant S6
             Given.EmptyDirectory().StoreSilent()
         ),
     ];
