@@ -305,7 +305,7 @@ public class Laws
         );
 
     [Fact]
-    public void A_running_server_s_data_directory_is_never_rewound_or_removed_whether_it_answers_or_not() => // Invariants S5, S6
+    public void A_running_server_s_data_directory_is_never_rewound_or_removed_whether_it_answers_or_not() =>
         ForMany(
             (seed, view) =>
             {

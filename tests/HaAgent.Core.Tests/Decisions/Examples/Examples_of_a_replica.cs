@@ -324,12 +324,12 @@ internal static class Examples_of_a_replica
         ),
         Of<Decision.AskPeers>(
             ReasonId.RaceAskPeers,
-            "A switchover in quorum mode names this replica, which has not polled the other standby", // Invariant S4
+            "A switchover in quorum mode names this replica, which has no votes yet", // Invariant S4
             Given.Replica().Synchronous(quorum: 1, "b", "c").Requested("a", "b").NobodyLeads()
         ),
         Of<Decision.Wait>(
             ReasonId.QuorumNotReached,
-            "The leader that wrote /sync is back, a newer timeline exists, and only one member responds", // Invariant S4
+            "The leader in /sync is back, a newer timeline exists, and only one member responds", // Invariant S4
             Given
                 .Replica("a")
                 .Synchronous(quorum: 2, "b", "c")
