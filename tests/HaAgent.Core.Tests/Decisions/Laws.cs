@@ -9,17 +9,19 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary>What holds for every view that can be made up, however odd.</summary>
+/// <summary>
+/// Checks the invariants of docs/invariants.md, and that the rules are pure, on thousands of random views.
+/// </summary>
 public class Laws
 {
-    /// <summary>Whoever compares objects, or asks anything but the view, decides in another way the second time.</summary>
+    /// <summary>This fails if a rule compares references, or depends on anything other than the view.</summary>
     [Fact]
     public void Every_view_has_a_decision_and_an_equal_one_has_the_same() =>
         ForMany(
             (seed, view) =>
             {
                 var (first, second) = (Decider.Decide(view), Decider.Decide(Equal(view)));
-                if (first != second && first.ToString() != second.ToString()) // lists are equal only to themselves
+                if (first != second && first.ToString() != second.ToString()) // Arrays compare by reference.
                 {
                     Assert.Fail($"seed {seed}: {first}, then {second}");
                 }
@@ -27,7 +29,7 @@ public class Laws
         );
 
     [Fact]
-    public void A_silent_store_never_makes_anyone_promote_or_race() => // S3, S6
+    public void A_silent_store_never_makes_anyone_promote_or_race() => // Invariants S3, S6
         ForMany(
             (seed, view) =>
             {
@@ -41,7 +43,7 @@ public class Laws
         );
 
     [Fact]
-    public void Nobody_promotes_or_starts_writable_without_holding_the_lease() // S3
+    public void Nobody_promotes_or_starts_writable_without_holding_the_lease() // Invariant S3
     {
         var (promotions, starts) = (0, 0);
         ForMany(
@@ -64,7 +66,10 @@ public class Laws
                 }
             }
         );
-        Assert.True(promotions > 30 && starts > 30, $"{promotions} promotions and {starts} starts prove little");
+        Assert.True(
+            promotions > 30 && starts > 30,
+            $"Too few cases were checked: {promotions} promotions and {starts} starts"
+        );
     }
 
     [Fact]
@@ -107,7 +112,7 @@ public class Laws
         );
 
     [Fact]
-    public void Outside_pause_a_writable_server_whose_authority_has_run_out_is_always_fenced() => // S2
+    public void Outside_pause_a_writable_server_whose_authority_has_run_out_is_always_fenced() => // Invariant S2
         ForMany(
             (seed, view) =>
             {
@@ -129,7 +134,7 @@ public class Laws
         );
 
     [Fact]
-    public void After_the_guard_has_fired_nothing_is_renewed_acquired_or_made_writable() => // S1
+    public void After_the_guard_has_fired_nothing_is_renewed_acquired_or_made_writable() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -145,14 +150,15 @@ public class Laws
         );
 
     [Fact]
-    public void Without_a_guard_nothing_becomes_writable_outside_pause() => // S1
+    public void Without_a_guard_nothing_becomes_writable_outside_pause() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
                 var bare = view with
                 {
                     Settings = view.Settings with { Pause = false },
-                    State = view.State.With(new() { Operation = null }), // there the runner of jobs refuses
+                    // During an operation, the job runner enforces this.
+                    State = view.State.With(new() { Operation = null }),
                     Guard = GuardReading.Watching with { MissingSince = view.At },
                 };
                 var decision = Decider.Decide(bare).Decision;
@@ -164,7 +170,7 @@ public class Laws
         );
 
     [Fact]
-    public void Who_has_promised_to_lead_nowhere_takes_no_key_and_makes_nothing_writable() => // S1
+    public void Who_has_promised_to_lead_nowhere_takes_no_key_and_makes_nothing_writable() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -174,7 +180,8 @@ public class Laws
                     State = view.State.With(
                         new()
                         {
-                            Authority = new NodeAuthority.None(), // as it was when the promise was given
+                            // A promise is made only without write authority.
+                            Authority = new NodeAuthority.None(),
                             Operation = null,
                             Promise = new(new("a"), view.At, view.At + TimeSpan.FromSeconds(10)),
                         }
@@ -193,9 +200,9 @@ public class Laws
             }
         );
 
-    /// <summary>Were one promoted, it would be a second writer beside the remote primary.</summary>
+    /// <summary>A writable server would be a second primary next to the remote one.</summary>
     [Fact]
-    public void No_server_of_a_standby_cluster_is_made_writable() => // S1
+    public void No_server_of_a_standby_cluster_is_made_writable() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -206,7 +213,7 @@ public class Laws
         );
 
     [Fact]
-    public void Another_leader_always_fences_a_writable_server() => // S1
+    public void Another_leader_always_fences_a_writable_server() => // Invariant S1
         ForMany(
             (seed, view) =>
             {
@@ -218,7 +225,8 @@ public class Laws
                 if (
                     bare.Postgres is { IsRunning: true, InRecovery: false }
                     && bare.State.Leadership.Authority is not NodeAuthority.Bootstrap
-                    && bare.State.Leadership.ReclaimUntil is null // a rollback of the DCS brings back old leader keys
+                    // A rollback of the DCS brings back old leader keys.
+                    && bare.State.Leadership.ReclaimUntil is null
                     && bare.Cluster is { Leader: { } leader }
                     && leader.Name != bare.Self
                 )
@@ -229,11 +237,12 @@ public class Laws
         );
 
     [Fact]
-    public void Nothing_is_started_from_a_data_directory_that_is_not_whole() => // S4
+    public void Nothing_is_started_from_a_data_directory_that_is_not_whole() => // Invariant S4
         ForMany(
             (seed, view) =>
             {
-                var isEndingInSwitchover = view.State is { ShutdownRequested: true, Operation: Switchover }; // there the start itself refuses
+                // In that case, the start job enforces the invariant.
+                var isEndingInSwitchover = view.State is { ShutdownRequested: true, Operation: Switchover };
                 if (
                     view.Postgres.Directory is DataDirectory.Initialized { Damaged: true }
                     && !view.Postgres.IsRunning
@@ -250,7 +259,7 @@ public class Laws
         );
 
     [Fact]
-    public void No_data_directory_is_touched_unless_another_node_is_the_known_running_primary() => // S5
+    public void No_data_directory_is_touched_unless_another_node_is_the_known_running_primary() => // Invariant S5
         ForMany(
             (seed, view) =>
             {
@@ -263,7 +272,7 @@ public class Laws
                 {
                     var leader = view.Cluster?.LeaderMember;
                     Assert.True(
-                        view.Settings.Standby is not null // then the step itself asks the remote primary
+                        view.Settings.Standby is not null // The job queries the remote primary itself.
                             || (leader is { IsPrimaryByRole: true, IsRunning: true } && leader.Name != view.Self),
                         $"seed {seed}"
                     );
@@ -272,7 +281,7 @@ public class Laws
         );
 
     [Fact]
-    public void A_data_directory_may_be_touched_only_under_a_known_running_primary_of_this_cluster() => // S5
+    public void A_data_directory_may_be_touched_only_under_a_known_running_primary_of_this_cluster() => // Invariant S5
         ForMany(
             (seed, view) =>
             {
@@ -296,7 +305,7 @@ public class Laws
         );
 
     [Fact]
-    public void A_running_server_s_data_directory_is_never_rewound_or_removed_whether_it_answers_or_not() => // S5, S6
+    public void A_running_server_s_data_directory_is_never_rewound_or_removed_whether_it_answers_or_not() =>
         ForMany(
             (seed, view) =>
             {
@@ -311,7 +320,7 @@ public class Laws
         );
 
     [Fact]
-    public void Who_is_no_synchronous_standby_takes_the_key_only_when_an_operator_insists() => // S4
+    public void Who_is_no_synchronous_standby_takes_the_key_only_when_an_operator_insists() => // Invariant S4
         ForMany(
             (seed, view) =>
             {
@@ -337,7 +346,7 @@ public class Laws
         );
 
     [Fact]
-    public void Of_the_replicas_that_are_left_one_races_whatever_their_positions_and_priorities() // L1
+    public void Of_the_replicas_that_are_left_one_races_whatever_their_positions_and_priorities() // Invariant L1
     {
         for (var seed = 0; seed < 20_000; seed++)
         {
@@ -377,19 +386,14 @@ public class Laws
     private static bool Holds(NodeView view) =>
         view.State.Leadership.Authority is NodeAuthority.Lease lease && !lease.HasRunOut(view.At);
 
-    /// <summary>The same facts in objects of their own: nothing in the store's picture is one with what the state has kept of it.</summary>
+    /// <summary>Returns a deep copy, so that the readings share no object with the state.</summary>
     private static NodeView Equal(NodeView view) =>
         view with
         {
-            Dcs = view.Dcs is DcsReading.Answered { Cluster: var cluster } answered
-                ? answered with
+            Dcs = view.Dcs is DcsReading.Answered reading
+                ? reading with
                 {
-                    Cluster = cluster with
-                    {
-                        Leader = cluster.Leader is { } leader ? leader with { } : null,
-                        Members = [.. cluster.Members.Select(member => member with { })],
-                        History = cluster.History?.Select(line => line with { }).ToImmutableArray(),
-                    },
+                    Cluster = CopyCluster(reading.Cluster),
                 }
                 : view.Dcs,
             Postgres = view.Postgres with
@@ -400,6 +404,14 @@ public class Laws
             },
             State = view.State with { },
             Requests = [.. view.Requests.Select(request => request with { })],
+        };
+
+    private static ClusterState CopyCluster(ClusterState cluster) =>
+        cluster with
+        {
+            Leader = cluster.Leader is { } leader ? leader with { } : null,
+            Members = [.. cluster.Members.Select(member => member with { })],
+            History = cluster.History?.Select(line => line with { }).ToImmutableArray(),
         };
 
     private static void ForMany(Action<int, NodeView> law)
